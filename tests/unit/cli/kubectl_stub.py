@@ -33,6 +33,8 @@ elif words[0] == "config" and (root / "kubeconfig.json").exists():
 elif words[:3] == ["config", "view", "--output=json"]:
     contexts = [dict(name="test", context=dict(namespace="ccf"))]
     print(json.dumps({{"current-context": "test", "contexts": contexts}}))
+elif words[0] == "apply" and "--dry-run=server" in words and (root / "admits").exists():
+    pass
 elif words[0] == "create":
     made = json.load(sys.stdin)
     made["metadata"]["name"] = made["metadata"].get("name") or made["metadata"]["generateName"] + "1"

@@ -201,7 +201,13 @@ def test_create_writes_nothing_if_no_operator_runs(capsys):
 
 
 @pytest.mark.parametrize(
-    ("kind", "name"), [("ccfnetworks", "bank"), ("configmap", "bank-members"), ("secret", "bank-operator")]
+    ("kind", "name"),
+    [
+        ("ccfnetworks", "bank"),
+        ("configmap", "bank-members"),
+        ("configmap", "bank-constitution"),
+        ("secret", "bank-operator"),
+    ],
 )
 def test_create_does_not_change_the_objects_of_another_network(kubectl, kind, name):
     operator = {
@@ -213,7 +219,39 @@ def test_create_does_not_change_the_objects_of_another_network(kubectl, kind, na
     kubectl.put(kind, {"metadata": {"name": name}, "data": {"other": ""}})
     assert run([*CREATE, "--dev"]) == Exit.REFUSED
     assert all("get" in call or "view" in call for call in kubectl.calls())
-    assert not Path("bank").exists()
+    assert files() == {}
+
+
+def test_create_writes_nothing_if_the_api_server_refuses_the_network(kubectl):
+    kubectl.put("namespace", {"metadata": {"name": "prod"}})
+    assert run([*CREATE, "--dev", "--no-operator-member"]) == Exit.CLUSTER
+    assert "--dry-run=server" in kubectl.calls()[-1]
+    assert files() == {}
+
+
+def test_interrupted_create_keeps_and_reuses_its_keys_but_adds_no_member(kubectl):
+    command = [*CREATE, "--dev", "--no-operator-member", "--member=a"]
+    admit_dry_runs(kubectl)
+    assert run(command) == Exit.CLUSTER
+    before = files()
+    applied = {file.name: file.read_text() for file in Path("bank/members").iterdir()}
+    kubectl.put("configmap", {"metadata": {"name": "bank-members"}, "data": applied})
+    assert run(command) == Exit.CLUSTER
+    assert run([*command, "--member=b", "--directory=other"]) == Exit.REFUSED
+    assert files() == before
+
+
+def test_damaged_key_of_one_member_is_refused_before_another_gets_a_key():
+    ensure_encryption_key(key_directory("bank"), "b")
+    ensure_signing_key(key_directory("bank"), "b").private.write_text("damaged")
+    before = files()
+    assert run([*INIT, "--member=a", "--member=b"]) == Exit.USAGE
+    assert files() == before
+
+
+def admit_dry_runs(kubectl):
+    kubectl.put("namespace", {"metadata": {"name": "prod"}})
+    (kubectl.root / "admits").touch()
 
 
 @pytest.mark.parametrize("edit", ["", "// changed"])
@@ -223,6 +261,7 @@ def test_create_keeps_only_the_unchanged_constitution_of_an_earlier_release(kube
         file.name: file.read_text() + edit for file in (unpack("d4580347", tmp_path, source) / source).iterdir()
     }
     kubectl.put("configmap", {"metadata": {"name": "bank-constitution"}, "data": released})
+    admit_dry_runs(kubectl)
     code = run([*CREATE, "--dev", "--no-operator-member"])  # The stub then fails, because it cannot apply.
     written = {file.name: file.read_text() for file in Path("bank/constitution").glob("*")}
     assert (code, written) == ((Exit.REFUSED, {}) if edit else (Exit.CLUSTER, released))

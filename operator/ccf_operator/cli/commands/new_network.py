@@ -25,10 +25,9 @@ from ccf_operator.cli.display.terminal import console, warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import member_actions, proposal_messages
 from ccf_operator.cli.new_network import applying
-from ccf_operator.cli.new_network.blueprint import MANIFEST, Blueprint
-from ccf_operator.cli.new_network.directory import with_generated_keys, write_directory
+from ccf_operator.cli.new_network.blueprint import MANIFEST, Blueprint, network_manifest
+from ccf_operator.cli.new_network.directory import with_keys, write_directory
 from ccf_operator.cli.new_network.options import NetworkOptions, read_blueprint
-from ccf_operator.cli.preflight.reads import current_namespace
 from ccf_operator.cli.sessions.service_record import forget_record, warning_if_not_recorded
 from ccf_operator.model.command_lines import kubectl_command, plugin_command
 
@@ -45,9 +44,8 @@ async def init(kubectl: Kubectl, name: NewName, options: NetworkOptions) -> None
     """
     requested = read_blueprint(name, kubectl.namespace, options)
     directory, out = options.directory or Path(name), console()
-    blueprint = await with_generated_keys(Target(kubectl, name), requested, directory)
-    write_directory(blueprint, directory)
-    _show_files(out, blueprint, directory)
+    checked = await with_keys(Target(kubectl, name), requested, directory, generate=False)
+    blueprint = await _write_files(out, Target(kubectl, name), checked, directory)
     if not options.dev and requested.threshold == requested.shares:
         warn("If one member loses a key, you cannot recover the service. Use more members than the threshold.")
     if kubectl.namespace is not None:
@@ -128,14 +126,15 @@ def has_started(status: NetworkStatus) -> bool:
 
 
 async def _apply(out: Console, target: Target, requested: Blueprint, directory: Path) -> Blueprint:
-    namespace = await current_namespace(target.kubectl)
+    namespace = (await target.identify())["namespace"]
     kubectl = target.kubectl.within(namespace)
     await applying.refuse_other_network(kubectl, requested)
     operators = await applying.require_operator(kubectl, namespace) if requested.operator is not None else []
-    blueprint = await with_generated_keys(target, requested, directory)
-    await applying.refuse_other_data(kubectl, blueprint)
-    write_directory(blueprint, directory)
-    _show_files(out, blueprint, directory)
+    checked = await with_keys(target, requested, directory, generate=False)
+    await applying.refuse_other_data(kubectl, checked)  # A key that is not generated yet matches no object.
+    out.print(Text(await applying.ensure_namespace(kubectl)), end="")
+    await kubectl.apply(network_manifest(checked), "--dry-run=server")
+    blueprint = await _write_files(out, target, checked, directory)
     for account in sorted({pod.user for pod in operators}):
         out.print(f"Allowing {account} to read Secret {blueprint.operator_secret}.", soft_wrap=True)
     out.print(Text((await applying.apply(kubectl, blueprint, directory, operators)).strip()), soft_wrap=True)
@@ -149,12 +148,15 @@ async def _open(target: Target, pairs: Sequence[KeyPair], service: ServiceOption
             await sign(target, build, lambda _, session: session.require_safe(), signing, service)
 
 
-def _show_files(out: Console, blueprint: Blueprint, directory: Path) -> None:
+async def _write_files(out: Console, target: Target, checked: Blueprint, directory: Path) -> Blueprint:
+    blueprint = await with_keys(target, checked, directory, generate=True)
+    write_directory(blueprint, directory)
     out.print(Text(f"The files of the network are in {directory}. They contain no private keys."), soft_wrap=True)
     for keys in dict.fromkeys(blueprint.key_directories.values()):
         names = [name for name, place in blueprint.key_directories.items() if place == keys]
         where = f"The private keys of {', '.join(names)} are in {keys}."
         out.print(Text(f"{where} Back them up, because a recovery needs them."), soft_wrap=True)
+    return blueprint
 
 
 def _suggest_member(out: Console, network: str, member: str) -> None:

@@ -56,7 +56,7 @@ async def refuse_other_data(kubectl: Kubectl, blueprint: Blueprint) -> None:
     """Raise Failure if one of the network's ConfigMaps or its Secret exists with other keys or other code."""
     wanted = {("ConfigMap", name): data for name, data in blueprint.config_maps.items()}
     if blueprint.operator is not None:
-        wanted["Secret", blueprint.operator_secret] = _secret_data(blueprint)
+        wanted["Secret", blueprint.operator_secret] = _secret_data(blueprint) if blueprint.operator.certificate else {}
     for (kind, name), data in wanted.items():
         if (found := await kubectl.get(kind.lower(), name)) is not None and found.get("data") != data:
             fix = "Choose another name or namespace, or delete the object if no network uses it."
@@ -65,14 +65,14 @@ async def refuse_other_data(kubectl: Kubectl, blueprint: Blueprint) -> None:
 
 async def apply(kubectl: Kubectl, blueprint: Blueprint, directory: Path, operators: Sequence[OperatorPod]) -> str:
     """Apply the directory and the operator member's objects, and return kubectl's output. Raises KubectlFailed."""
-    output = await _ensure_namespace(kubectl)
+    output = ""
     # An absolute path cannot be mistaken for a Git URL.
     apply_directory = ("apply", "--kustomize", str(Path.cwd() / directory))
     await kubectl.run(*apply_directory, "--dry-run=server")
     if blueprint.operator is not None:
         objects = {"apiVersion": "v1", "kind": "List", "items": operator_member_objects(blueprint, operators)}
         # A client-side apply would copy the private key into an annotation.
-        output += await kubectl.apply(objects, "--server-side")
+        output = await kubectl.apply(objects, "--server-side")
     return output + await kubectl.run(*apply_directory)
 
 
@@ -111,7 +111,8 @@ def _secret_data(blueprint: Blueprint) -> dict[str, str]:
     return {key: base64.b64encode(read_bytes(file, "the operator's key")).decode() for key, file in files.items()}
 
 
-async def _ensure_namespace(kubectl: Kubectl) -> str:
+async def ensure_namespace(kubectl: Kubectl) -> str:
+    """Create the namespace unless it exists, and return kubectl's output. Raises KubectlFailed."""
     assert kubectl.namespace is not None
     try:
         if await kubectl.get("namespace", kubectl.namespace) is not None:

@@ -21,21 +21,22 @@ from ccf_operator.member.durable_files import replace_file
 from ccf_operator.model.identity import key_fingerprint
 
 
-async def with_generated_keys(target: Target, blueprint: Blueprint, directory: Path) -> Blueprint:
-    """Generate or reuse the keys of the members that have none. Raises Failure if `directory` cannot be used."""
+async def with_keys(target: Target, blueprint: Blueprint, directory: Path, *, generate: bool) -> Blueprint:
+    """Add the members' existing keys, and optionally generate the rest. Raises Failure if a file cannot be used."""
     _refuse_other_files(blueprint, directory)
     network = await key_owners.network_of(target)
     members = {member.name: member for member in blueprint.members}
-    earlier = {name: _earlier_owner(target, name, directory) for name in members if not members[name].certificate}
-    directories = {}
-    for name, owner in earlier.items():
+    directories = dict(blueprint.key_directories)
+    for name in [member.name for member in blueprint.members if not member.certificate]:
         role = Role.OPERATOR if members[name].is_operator else Role.MEMBER
-        with key_owners.reserving(target, owner or Owner(role=role, name=name, network=network)) as place:
-            members[name] = _with_keys(members[name], place)
-            directories[name] = place
+        owner = _earlier_owner(target, name, directory) or Owner(role=role, name=name, network=network)
+        if generate or key_owners.directory_for(target, owner) in key_owners.existing(target, name):
+            with key_owners.reserving(target, owner) as place:
+                members[name] = _with_keys(members[name], place)
+                directories[name] = place
     complete = replace(blueprint, members=list(members.values()), key_directories=directories)
     check_blueprint(complete)
-    for first, second in combinations(complete.members, 2):
+    for first, second in combinations(complete.members, 2) if generate else ():
         shares_encryption = first.encryption_key and first.encryption_key == second.encryption_key
         if shares_encryption or key_fingerprint(first.certificate) == key_fingerprint(second.certificate):
             kind = "encryption" if shares_encryption else "signing"

@@ -125,7 +125,8 @@ _CLUSTER = ("namespace", "context", "kubeconfig")
 
 
 def _metavar(parameter: Any) -> str:
-    return str(parameter.metavar or parameter.name.upper())
+    name = str(parameter.metavar or parameter.name.upper())
+    return name if parameter.required else f"[{name}]"
 
 
 def _row(syntax: str, meaning: str) -> str:

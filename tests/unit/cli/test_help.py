@@ -29,7 +29,9 @@ def test_every_command_shows_an_example_that_parses(path, capsys, monkeypatch):
     for variable in ("CERT", "KEY"):
         monkeypatch.delenv(f"CCF_MEMBER_{variable}", raising=False)
     assert run([*path.split(), "--help"]) == Exit.DONE
-    examples = re.findall(r"(?m)^  kubectl ccf (.*)", capsys.readouterr().out.partition("\nExamples:\n")[2])
+    text = capsys.readouterr().out
+    assert "[[" not in text
+    examples = re.findall(r"(?m)^  kubectl ccf (.*)", text.partition("\nExamples:\n")[2])
     assert examples
     for example in examples:
         words, command = shlex.split(example.partition(" > ")[0]), COMMANDS

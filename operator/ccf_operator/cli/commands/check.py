@@ -34,7 +34,7 @@ from ccf_operator.model.plurals import counted
 Name = Annotated[
     str | None,
     typer.Argument(
-        metavar="[NETWORK]",
+        metavar="NETWORK",
         help="Name of the CCFNetwork. The default is every network in the manifest or in the namespace.",
         autocompletion=completion_words.networks,
     ),

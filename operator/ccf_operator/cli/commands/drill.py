@@ -43,7 +43,7 @@ _COPY_TIMEOUT = 6 * 3600
 
 Name = Annotated[
     str | None,
-    typer.Argument(metavar="[NETWORK]", help="Name of the CCFNetwork.", autocompletion=completion_words.networks),
+    typer.Argument(metavar="NETWORK", help="Name of the CCFNetwork.", autocompletion=completion_words.networks),
 ]
 
 

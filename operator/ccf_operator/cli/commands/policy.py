@@ -31,7 +31,7 @@ policy = typer.Typer(no_args_is_help=True, help="Prepare the security policy of 
 Name = Annotated[
     str | None,
     typer.Argument(
-        metavar="[NETWORK]",
+        metavar="NETWORK",
         help="Name of the CCFNetwork. You can omit it if the manifest contains only one network.",
         autocompletion=completion_words.networks,
     ),

@@ -58,7 +58,7 @@ OneVolume = Annotated[
         help="Volume that holds the service to recover. Required if the volumes hold several services.",
     ),
 ]
-Number = Annotated[int | None, typer.Argument(metavar="[ATTEMPT]", help="Number of an attempt to show in detail.")]
+Number = Annotated[int | None, typer.Argument(metavar="ATTEMPT", help="Number of an attempt to show in detail.")]
 
 
 @recovery.command("plan")

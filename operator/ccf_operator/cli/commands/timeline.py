@@ -29,7 +29,7 @@ class Form(StrEnum):
 
 
 Number = Annotated[
-    int | None, typer.Argument(metavar="[ATTEMPT]", help="Number of the attempt. The default is the newest.")
+    int | None, typer.Argument(metavar="ATTEMPT", help="Number of the attempt. The default is the newest.")
 ]
 Output = Annotated[
     Form, typer.Option("--output", "-o", help="Output format. Use svg for an image, and json or yaml in scripts.")

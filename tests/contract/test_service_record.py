@@ -6,6 +6,7 @@ import asyncio
 import json
 import re
 import shutil
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -13,8 +14,10 @@ import pytest
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.cli.arguments.key_files import config_directory
 from ccf_operator.cli.commands import reopen
+from ccf_operator.cli.connections import member_session
 from ccf_operator.cli.errors import Exit
 from ccf_operator.cli.governance import confirmation
+from ccf_operator.cli.sessions.service import Check, ServiceFinding
 from ccf_operator.model.identity import key_fingerprint
 from ccf_operator.model.txid import TxID
 from contract.real_nodes import EXECUTABLE, RealSandbox
@@ -185,6 +188,20 @@ async def test_reopen_shows_all_checks_again_for_another_service(members, monkey
     monkeypatch.setattr(reopen, "sign_messages", sign_then_replace)
     assert await members.attempt("alice", REOPEN) == Exit.NOT_NOW, members.err
     assert members.out.count("OldServiceDown, OneSuccessor") == 2
+
+
+@pytest.mark.parametrize(("prompt", "status"), [(1, "Recovering"), (2, "WaitingForRecoveryShares")])
+async def test_a_check_that_fails_during_a_prompt_stops_that_message(members, monkeypatch, prompt, status):
+    await recover(members)
+    prompts = []
+
+    async def failing_after_the_prompt(session, _policy):
+        return replace(session, checks=(Check(ServiceFinding.BAD, "Changed."),)) if len(prompts) >= prompt else session
+
+    monkeypatch.setattr(confirmation, "confirm", lambda question, *_, **__: prompts.append(question))
+    monkeypatch.setattr(member_session, "with_opening_checks", failing_after_the_prompt)
+    assert await members.run(f"{REOPEN} --cert alice_cert.pem --key alice_key.pem") == Exit.UNSAFE
+    assert await members.has_status(status)
 
 
 async def test_commands_without_a_key_warn_that_they_use_the_first_of_unrelated_certificates(members):

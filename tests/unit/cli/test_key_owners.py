@@ -103,6 +103,21 @@ def test_member_key_is_used_as_a_user_only_with_a_notice(ccf):
     assert "Reusing the key of member alice" in ccf("keys save bank --user alice").err
 
 
+def test_user_and_member_with_the_same_name_each_find_their_own_key(ccf):
+    user = ensure_signing_key(key_directory("bank"), "alice")
+    ccf(INIT)
+    ccf("keys save bank --member alice --user alice")
+
+    assert saved_certificate(ccf).read_text() == certificate("bank/members")
+    assert json.loads(ccf("keys show bank -o json").out)["user"]["cert"] == str(user.public)
+
+
+def test_member_key_of_another_network_is_never_used_as_a_user(ccf):
+    ccf(INIT)
+    use_cluster("https://b.example")
+    ccf("keys save bank --user alice", Exit.NOT_FOUND)
+
+
 def test_unrecorded_keys_stay_usable_but_are_not_given_to_a_new_user(ccf):
     ccf(f"{INIT} --operator-member")
     shutil.rmtree(key_directory("bank") / "owners")

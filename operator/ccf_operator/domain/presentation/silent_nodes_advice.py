@@ -44,6 +44,7 @@ from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes, un
 from ccf_operator.domain.quorum.survivors import SETTLE_TIME, judge_deadlock, nodes_without_answer, read_survivor
 from ccf_operator.domain.quorum.unheard_by_primary import (
     describe_unheard,
+    has_reliable_quorum,
     nodes_unheard_by_primary,
     nodes_without_primary,
     replies_to_primary,
@@ -227,12 +228,14 @@ def advise_on_degraded_service(context: ReadOnlyContext, observed: ServiceView) 
     unheard += [
         record for record in nodes_without_primary(context.status, observed, context.now) if record not in unheard
     ]
-    if unheard and not silent and all(replies_to_primary(observed, record) for record in unheard):
+    can_replace = bool(unheard) and has_reliable_quorum(context, observed)
+    if can_replace and not silent and all(replies_to_primary(observed, record) for record in unheard):
         return _end_stalled(context, unheard[0])
     steps = [
         *(check_network_before_ending(context, living) if living else ()),
         *(advise_on_machines(context, maybe_lost) if maybe_lost else ()),
-        *((*check_node_network(context.observation), _replace_disconnected(context, unheard[0])) if unheard else ()),
+        *(check_node_network(context.observation) if unheard else ()),
+        *([_replace_disconnected(context, unheard[0])] if can_replace else ()),
     ]
     return _require_checks(steps, maybe_lost, [*living, *unheard]) if steps else _check_foreign_nodes(context, observed)
 

@@ -12,6 +12,7 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.quorum.service import ServiceView, recently_heard
 from ccf_operator.model import names
 
@@ -63,6 +64,20 @@ def replies_to_primary(observed: ServiceView, record: NodeRecord) -> bool:
     """
     leader = observed.leader
     return leader is not None and leader.consensus is not None and record.node_id in recently_heard(leader.consensus)
+
+
+def has_reliable_quorum(context: ReadOnlyContext, observed: ServiceView) -> bool:
+    """Return whether every configuration has a majority of own nodes that follow the primary and keep running."""
+    reliable = set()
+    for record in context.status.service_nodes():
+        pod = context.pod(record)
+        if record.ended or record.stop or pod is None or pod.deleting or pod.disruption:
+            continue
+        answers = observed.answers.get(record.name)
+        has_primary = answers is not None and answers.consensus is not None and answers.consensus.primary_id is not None
+        if record.name == observed.primary or (has_primary and replies_to_primary(observed, record)):
+            reliable.add(record.node_id)
+    return all(len(config.nodes & reliable) >= majority(len(config.nodes)) for config in observed.configs)
 
 
 def describe_unheard(observed: ServiceView) -> str:

@@ -11,7 +11,7 @@ from ccf_operator.api.node_status import Command
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.service_status import QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.ccf.node_responses import Ack, NodeAnswers
+from ccf_operator.ccf.node_responses import Ack, NodeAnswers, NodeRow
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.quorum.unheard_by_primary import nodes_unheard_by_primary
@@ -23,6 +23,7 @@ from unit.domain.given import (
     configuration,
     context,
     node_id,
+    pod,
     quorum,
     record,
     service,
@@ -94,11 +95,11 @@ def test_unheard_node_appears_in_the_evidence_and_the_next_step(wording) -> None
     assert summary.next_step == wording
 
 
-def summary_after(seconds, responses):
+def summary_after(seconds, responses, nodes=NODES, members="abc", **observed):
     """Return the summary after the nodes have given the same responses for this long."""
-    current = status(*NODES, configuration=configuration(*"abc"))
+    current = status(*nodes, configuration=configuration(*members))
     for after in (0, seconds):
-        ctx = context_with(current, responses, after=after)
+        ctx = context_with(current, responses, after=after, **observed)
         ctx.status.quorum = judge_quorum(ctx, view(ctx), judge_service_loss(ctx, view(ctx)))
         current = ctx.status
     return summarize(ctx, view(ctx), None, MembershipChanges())
@@ -118,6 +119,51 @@ def test_node_that_rejects_the_primarys_entries_is_not_a_network_problem(wording
 )
 def test_network_is_suspected_without_a_recent_reply_to_the_primary(responses):
     assert summary_after(60, responses).required.kind is ActionKind.FIX_NETWORK
+
+
+def pods_with(names, **fields_of_b):
+    return {name: pod(name) for name in names} | {"b": pod("b", **fields_of_b)}
+
+
+def with_consensus(responses, **fields):
+    """Return the responses with other consensus details from the primary `a`."""
+    return responses | {"a": replace(responses["a"], consensus=replace(responses["a"].consensus, **fields))}
+
+
+@pytest.mark.parametrize("ack_age", [0, 45_000], ids=["rejecting", "disconnected"])
+@pytest.mark.parametrize(
+    "leaving",
+    [
+        pytest.param({"pods": pods_with("abc", disruption="EvictionByEvictionAPI")}, id="evicted"),
+        pytest.param({"pods": pods_with("abc", deleting=True)}, id="deleted"),
+        pytest.param({"nodes": (NODES[0], record("b", joined_at=at(0), stop="Fenced"), NODES[2])}, id="stopped"),
+    ],
+)
+def test_no_deletion_is_advised_while_the_quorum_needs_a_leaving_node(ack_age, leaving):
+    assert "delete pod" not in summary_after(60, with_ack_age(ack_age), **leaving).next_step
+
+
+def test_no_deletion_is_advised_if_neither_backup_acknowledges_entries():
+    acks = {node_id("b"): Ack(20, 45_000), node_id("c"): Ack(20, 0)}
+    assert "delete pod" not in summary_after(60, with_consensus(with_ack_age(0), acks=acks)).next_step
+
+
+def test_no_deletion_is_advised_while_the_quorum_needs_a_foreign_node():
+    """The replies of a foreign node can be rejections too."""
+    responses = with_ack_age(0)
+    del responses["b"]
+    responses["a"] = replace(responses["a"], nodes=(NodeRow(node_id("b"), "Trusted", False, {"client": "manual:443"}),))
+    assert "delete pod" not in summary_after(60, responses, nodes=(NODES[0], NODES[2])).next_step
+
+
+@pytest.mark.parametrize(("pending", "is_advised"), [([], True), ([config(*"abc", seqno=19)], False)])
+def test_deletion_needs_a_remaining_quorum_in_every_configuration(pending, is_advised):
+    responses = with_consensus(
+        quorum(*"abcde") | {"c": answers("c", configs=[config(*"abcde")])}, configs=(config(*"abcde"), *pending)
+    )
+    nodes = [record(name, joined_at=at(0)) for name in "abcde"]
+    summary = summary_after(60, responses, nodes, members="abcde", pods=pods_with("abcde", deleting=True))
+    assert ("delete pod c" in summary.next_step) is is_advised
 
 
 def test_unheard_trusted_joiner_is_reported_as_a_network_problem(wording) -> None:

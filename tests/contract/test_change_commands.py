@@ -125,6 +125,7 @@ async def test_member_is_removed_only_after_its_replacement_is_active(members):
 
 
 async def test_invalid_arguments_change_nothing(members):
+    escaped_key = json.dumps({"key": DAVE.key_pem}).replace("-", r"\u002d")
     for line in (
         "user add ../carol",
         "user add carol --data []",
@@ -132,6 +133,7 @@ async def test_invalid_arguments_change_nothing(members):
         "user add carol --user-cert dave_key.pem",
         "user remove dave_key.pem",
         "member add dave_key.pem",
+        f"member add dave_cert.pem --data '{escaped_key}'",
         "member add dave_cert.pem --enc-pub-key dave_key.pem",
         "member add dave_cert.pem --recovery-role Owner",
         "member add dave_cert.pem --recovery-role NonParticipant --enc-pub-key dave_enc.pem",

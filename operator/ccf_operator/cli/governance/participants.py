@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 from collections.abc import Mapping, Sequence
@@ -42,7 +43,7 @@ def parse_data(text: str | None) -> dict[str, Any] | None:
     """Return the value of --data. Raises BadInput or Failure."""
     if text is None:
         return None
-    if user_keys.embeds_private_key(text):
+    if user_keys.embeds_private_key(text) or user_keys.embeds_private_key(json.dumps(parse_json(text, "--data"))):
         raise Failure(Exit.USAGE, "--data contains a private key.", "Remove it. CCF stores the data unencrypted.")
     if not isinstance(data := parse_json(text, "--data"), dict):
         raise Failure(Exit.USAGE, "--data is not a JSON object.", """Use this form: --data '{"role": "auditor"}'""")

@@ -8,6 +8,7 @@ operator uses this module only through `sandbox`.
 from __future__ import annotations
 
 import json
+import time
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
@@ -139,9 +140,8 @@ def module_exports(source: str, placeholders: Iterable[str] = ()) -> tuple[dict[
         watch = context.eval(_EXPORTS)
         body = f"import * as $exports$ from '<input>'; $state$.own = $exports$; {body}\n;$state$.done = true"
         watch(context.module(body))
-        while (report := context.eval("$state$.report")) is None and context.execute_pending_job():
-            pass
-        exports, failure = json.loads(report)
+        _run_jobs(context, until="$state$.report")
+        exports, failure = json.loads(context.eval("$state$.report"))
         return dict(exports), failure
     except quickjs.JSException as error:
         raise _thrown(str(error)) from None
@@ -182,8 +182,7 @@ def _evaluated(source: str, apply: bool, found: Environment) -> quickjs.Context:
     try:
         if (evaluation := context.module(source)) is not None:
             context.eval(_WATCH)(evaluation)
-            while context.execute_pending_job():
-                pass
+            _run_jobs(context)
         if (failure := context.eval("globalThis.failure")) is not None:
             raise _thrown(failure)
         # Importing the evaluated module by its name is the way to reach its exports.
@@ -191,6 +190,14 @@ def _evaluated(source: str, apply: bool, found: Environment) -> quickjs.Context:
     except quickjs.JSException as error:
         raise _thrown(str(error)) from None
     return context
+
+
+def _run_jobs(context: quickjs.Context, until: str = "false") -> None:
+    """Run promise jobs until none is left or the expression is true. The context limits only each single job."""
+    deadline = time.monotonic() + SECONDS
+    while not context.eval(until) and context.execute_pending_job():
+        if time.monotonic() > deadline:
+            raise _thrown("interrupted")
 
 
 def _thrown(error: str) -> Thrown:

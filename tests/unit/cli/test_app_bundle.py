@@ -197,6 +197,12 @@ def test_uncertain_endpoint_is_only_a_warning(deploy, source, warning):
     assert warning in deploy({"bundle.json": bundle_with(source)}).err
 
 
+def test_check_ends_if_a_module_replaces_promises_and_queues_jobs_forever(deploy, monkeypatch):
+    monkeypatch.setattr(engine, "SECONDS", 1)
+    source = SOURCE + "Promise.race = () => new Promise(() => {}); (async () => { for (;;) await 0 })()"
+    assert "cannot analyze" in deploy({"bundle.json": bundle_with(source)}).err
+
+
 def test_functions_are_skipped_without_the_engine(deploy, monkeypatch):
     monkeypatch.setattr(engine, "IS_INSTALLED", False)
     assert "skipped the check" in deploy({"bundle.json": bundle_with("")}).err

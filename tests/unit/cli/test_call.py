@@ -232,6 +232,7 @@ async def test_user_needs_a_key_that_ccf_can_authenticate(server, generate, code
         ("rsa:2048", "-CA ca_cert.pem -CAkey ca_privk.pem -sha256", Exit.DONE, ""),
         ("rsa:2048", "-signkey key -sha1", Exit.DONE, ""),
         ("ec -pkeyopt ec_paramgen_curve:P-256 -pkeyopt ec_param_enc:explicit", "-signkey key", Exit.DONE, "encoding"),
+        ("ec -pkeyopt ec_paramgen_curve:prime239v1", "-signkey key", Exit.USAGE, "does not support"),
         ("rsa-pss", "-signkey key -sha256", Exit.USAGE, "does not support"),
     ],
 )

@@ -7,6 +7,7 @@ from datetime import UTC, datetime, timedelta
 
 from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
+from cryptography.x509 import Certificate
 from cryptography.x509.oid import PublicKeyAlgorithmOID
 
 from ccf_operator.cli.display.formatting import clock
@@ -27,12 +28,11 @@ def certificate_warnings(pem: str, now: datetime) -> Iterator[str]:
         yield f"The user's certificate is not valid before {clock(certificate.not_valid_before_utc)} UTC."
     elif (end := certificate.not_valid_after_utc) - now <= _NOTICE:
         yield f"The user's certificate {'expired' if end < now else 'expires'} on {clock(end)} UTC."
-    if certificate.public_key_algorithm_oid not in _KEY_TYPES:
+    if _has_unsupported_key(certificate):
         yield _UNSUPPORTED
+        return
     try:
         key = certificate.public_key()
-        if isinstance(key, ec.EllipticCurvePublicKey) and key.curve.name not in MEMBER_CURVES:
-            yield _UNSUPPORTED
         if isinstance(key, rsa.RSAPublicKey) and key.key_size < 2048:
             yield f"The user's RSA key has only {key.key_size} bits, {_REFUSED}"
         # TLS clients ignore a self-signature, and EdDSA names no digest.
@@ -49,6 +49,18 @@ def refuse_unusable(pem: str) -> str:
     warning = " ".join(certificate_warnings(pem, now))
     if load_certificate(pem).not_valid_after_utc < now:
         raise Failure(Exit.USAGE, warning, "Specify a new certificate with --user-cert, or a new name for a new key.")
-    if _UNSUPPORTED in warning:
+    if _has_unsupported_key(load_certificate(pem)):
         raise Failure(Exit.USAGE, _UNSUPPORTED, "Use P-256, P-384, P-521, or an RSA key that is not restricted to PSS.")
     return warning
+
+
+def _has_unsupported_key(certificate: Certificate) -> bool:
+    if certificate.public_key_algorithm_oid not in _KEY_TYPES:
+        return True
+    try:
+        key = certificate.public_key()
+    except UnsupportedAlgorithm:
+        return True
+    except ValueError:  # Explicit parameters can describe a supported curve.
+        return False
+    return isinstance(key, ec.EllipticCurvePublicKey) and key.curve.name not in MEMBER_CURVES

@@ -56,7 +56,7 @@ DryRun = Annotated[bool, typer.Option("--dry-run", help="Print the proposal with
 
 @dataclass(frozen=True)
 class Change:
-    """Holds what a command proposes. The command checks the action.
+    """Holds what a command proposes.
 
     `action` is set if the arguments alone determine it. `resolve` consults the service, and returns the action or why
     none is needed. `afterwards` runs if the command succeeds.
@@ -65,6 +65,7 @@ class Change:
     action: Action | None
     resolve: Callable[[Session], Awaitable[Action | str]]
     afterwards: Callable[[], Awaitable[None]] | None = None
+    is_checked: bool = False
 
     async def build(self, session: Session, member: str) -> SigningRequest | str:
         """Build the proposal, or a vote if the same proposal is open."""
@@ -72,8 +73,9 @@ class Change:
         action = await self.resolve(session)
         if isinstance(action, str):
             return action
-        await participants.warn_about_shared_keys(session, [action])
-        return await proposal_messages.propose_or_vote(session, [action], member, "the proposal that --dry-run prints")
+        actions = [action] if self.is_checked else checked_actions([action], "the proposal")
+        await participants.warn_about_shared_keys(session, actions)
+        return await proposal_messages.propose_or_vote(session, actions, member, "the proposal that --dry-run prints")
 
 
 class Arguments(Protocol):
@@ -116,7 +118,7 @@ class DeployApp:
                     return original
             return action
 
-        return Change(action, resolve)
+        return Change(action, resolve, is_checked=True)
 
 
 @dataclass(frozen=True)
@@ -166,7 +168,7 @@ class AddUser:
             validity = refuse_unusable(pem) if current is None or data is None else None
             if current is not None and (data is None or _same({"user_data": data}, current.details)):
                 return f"{self.user} is already a user. {validity or ''}".strip()
-            return checked_actions([actions.set_user(pem, data)], "the proposal")[0]
+            return actions.set_user(pem, data)
 
         async def remember() -> None:
             if given and given != _local_certificate(files):

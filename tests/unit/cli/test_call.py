@@ -249,6 +249,12 @@ async def test_certificate_that_call_cannot_use_is_reported_before_the_vote(
     assert words in capsys.readouterr().out
 
 
+async def test_call_explains_why_it_cannot_use_a_pss_key(server, capsys):
+    write_openssl_user("rsa-pss", "-signkey key -sha256")
+    assert await call(await server(), "/a --user-cert cert --user-key key") == Exit.USAGE
+    assert "RSA-PSS" in capsys.readouterr().err
+
+
 def write_openssl_user(key, signature):
     """Write and return a certificate of a kind that the cryptography library does not create."""
     ensure_signing_key(Path(), "ca")

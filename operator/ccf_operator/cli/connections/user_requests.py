@@ -82,7 +82,8 @@ def tls_context(user: UserFiles | None) -> ssl.SSLContext:
             context.load_cert_chain(copy, password=password)
     except OSError as error:
         problem = f"Cannot use {user.cert} and {user.key} for TLS: {error.strerror}"
-        raise Failure(Exit.USAGE, problem, "Use SHA-2, with ECDSA or with RSA of 2048 bits or more.") from error
+        fix = "Use SHA-2, with ECDSA or with RSA of 2048 bits or more. RSA-PSS keys are not supported."
+        raise Failure(Exit.USAGE, problem, fix) from error
     for warning in certificate_warnings(user_keys.certificate_pem(certificate), datetime.now(UTC)):
         warn(f"{warning} To replace it, see docs/operate/manage-users.md.")
     return context

@@ -203,6 +203,12 @@ def test_check_ends_if_a_module_replaces_promises_and_queues_jobs_forever(deploy
     assert "cannot analyze" in deploy({"bundle.json": bundle_with(source)}).err
 
 
+def test_missing_import_in_a_directory_is_refused_without_the_engine(deploy, monkeypatch):
+    monkeypatch.setattr(engine, "IS_INSTALLED", False)
+    source = "// import 'comment';\nimport './gone.js';\n" + SOURCE
+    assert "gone.js" in deploy(APP | {"src/app.js": source}, code=Exit.USAGE).err
+
+
 def test_functions_are_skipped_without_the_engine(deploy, monkeypatch):
     monkeypatch.setattr(engine, "IS_INSTALLED", False)
     assert "skipped the check" in deploy({"bundle.json": bundle_with("")}).err

@@ -11,8 +11,7 @@ from ccf_operator.ccf.governance.actions import set_js_app
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.cli.arguments.user_files import check_total_size, name_of, read_bytes
 from ccf_operator.cli.governance.app_check import endpoints_in
-from ccf_operator.cli.governance.app_modules import analyze, possible_imports
-from ccf_operator.constitution import engine
+from ccf_operator.cli.governance.app_modules import possible_imports, static_imports
 from ccf_operator.inputs import limits
 from ccf_operator.inputs.user_keys import embeds_private_key
 from ccf_operator.inputs.user_text import BadInput, decode_text, parse_json
@@ -75,7 +74,7 @@ def _read_modules(root: Path, entries: set[str]) -> dict[str, str]:
             raise BadInput(f"{root / name} links to a file outside {root}", "Replace the link with a copy of the file")
         source = modules[name] = _read(root / name)
         possible = possible_imports(name, source)
-        if possible - available and engine.IS_INSTALLED and (absent := set(analyze(name, source).imports) - available):
+        if possible - available and (absent := static_imports(name, source) - available):
             raise BadInput(f"{root / name} imports {min(absent)}, but {root} has no such JavaScript file", _BUILD)
         pending |= (possible & available) - modules.keys()
     return dict(sorted(modules.items()))

@@ -21,6 +21,11 @@ _DECLARATION = re.compile(
     re.VERBOSE,
 )
 _POSSIBLE_IMPORT = re.compile(r"""\b(?:from|import)[\s(]*["']([^"'\n\0]+)["']""")
+# The first alternatives consume comments and strings, in which an import is only text.
+_STATIC_IMPORT = re.compile(
+    r"""//.*|/\*(?s:.*?)\*/|`[^`]*`|".*?"|'.*?'|^(?:import|export)\b(?:[\w$\s{},*]*\bfrom)?\s*["'](.+?)["']""",
+    re.MULTILINE,
+)
 _COMMENT = re.compile(r"//.*|/\*(?s:.*?)\*/")
 _BINDING = re.compile(r"""([\w$]+|".*?"|'.*?')(?:\s*as\b\s*([\w$]+|".*?"|'.*?'))?""")
 
@@ -50,6 +55,13 @@ def _resolve(specifier: str, importer: str) -> str:
 def possible_imports(name: str, source: str) -> set[str]:
     """Return the modules that a module may load, also with `import()`. Comments and strings can add false results."""
     return {_resolve(specifier, name) for specifier in _POSSIBLE_IMPORT.findall(source)}
+
+
+def static_imports(name: str, source: str) -> set[str]:
+    """Return the modules that a module needs. Without the engine, only imports at the start of a line are found."""
+    if engine.IS_INSTALLED:
+        return set(analyze(name, source).imports)
+    return {_resolve(specifier, name) for specifier in _STATIC_IMPORT.findall(source) if specifier}
 
 
 def analyze(name: str, source: str) -> Module:

@@ -15,9 +15,10 @@ from ccf_operator.domain.backups.conditions import (
     set_verified,
 )
 from ccf_operator.domain.backups.plan import BackupPlan, BackupView, StartCopier, plan_backup_pod
-from ccf_operator.domain.backups.pod_reports import report_of, waiting_cause
+from ccf_operator.domain.backups.pod_reports import report_of
 from ccf_operator.domain.backups.sources import begin_backup_attempt, find_obstacle
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod
+from ccf_operator.domain.helper_pods.outcome import waiting_cause
 from ccf_operator.domain.helper_pods.policy import Kind, kind_of
 from ccf_operator.domain.nodes.ledger_sources import is_known_as_damaged
 from ccf_operator.domain.nodes.termination import MACHINE_EVIDENCE

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 
 from ccf_operator.contract.backup_report import BackupReport, parse_report
-from ccf_operator.domain.helper_pods.outcome import Cause, classify, describe_exit
+from ccf_operator.domain.helper_pods.outcome import Cause, classify, describe_exit, waiting_cause
 from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.observation import PodView
 
@@ -21,8 +21,3 @@ def report_of(kind: Kind, pod: PodView, now: datetime) -> BackupReport | None:
         why = waiting_cause(pod)
         return BackupReport(problem=f"Pod {pod.name} did not start: {why or 'Kubernetes reports no reason.'}")
     return BackupReport(problem=pod.message or f"Pod {pod.name} failed.") if outcome.is_over else None
-
-
-def waiting_cause(pod: PodView) -> str | None:
-    """Return why the pod has not started, if Kubernetes reports it."""
-    return pod.unschedulable or pod.scanner.waiting_message or pod.scanner.waiting_reason

@@ -105,6 +105,11 @@ def describe_exit(ended: Terminated, max_length: int) -> str:
     return message or f"The container exited with code {ended.exit_code}."
 
 
+def waiting_cause(pod: PodView) -> str | None:
+    """Return why the pod has not started, if Kubernetes reports it."""
+    return pod.unschedulable or pod.scanner.waiting_message or pod.scanner.waiting_reason
+
+
 def _time_limit(
     policy: Policy, pod: PodView, running: bool, recovery: Recovery | None, ledger_bytes: int
 ) -> tuple[timedelta | None, Cause]:

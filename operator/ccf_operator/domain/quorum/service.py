@@ -90,7 +90,11 @@ class ServiceView:
             for a in self.answers.values()
             if a.ready_app and a.network is not None and a.network.service_status == ServiceState.OPEN
         }.union(assumed_ready)
-        return all(len(config.nodes & serving) >= majority(len(config.nodes)) for config in self.configs)
+        return self.is_quorum(serving)
+
+    def is_quorum(self, nodes: Set[str | None]) -> bool:
+        """Return whether these node IDs include a majority of every active configuration."""
+        return all(len(config.nodes & nodes) >= majority(len(config.nodes)) for config in self.configs)
 
 
 def view_service(context: ReadOnlyContext, key: str | None, records: Iterable[NodeRecord]) -> ServiceView:

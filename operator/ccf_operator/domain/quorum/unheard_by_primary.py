@@ -12,7 +12,6 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.quorum.service import ServiceView, recently_heard
 from ccf_operator.model import names
 
@@ -77,7 +76,7 @@ def has_reliable_quorum(context: ReadOnlyContext, observed: ServiceView) -> bool
         has_primary = answers is not None and answers.consensus is not None and answers.consensus.primary_id is not None
         if record.name == observed.primary or (has_primary and replies_to_primary(observed, record)):
             reliable.add(record.node_id)
-    return all(len(config.nodes & reliable) >= majority(len(config.nodes)) for config in observed.configs)
+    return observed.is_quorum(reliable)
 
 
 def describe_unheard(observed: ServiceView) -> str:

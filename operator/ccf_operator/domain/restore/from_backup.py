@@ -16,7 +16,7 @@ from ccf_operator.domain.adoption.restored_volume import is_for_current_spec, su
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, FillVolume, HideVolume, ShowVolume
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_changes, own_pod
-from ccf_operator.domain.helper_pods.outcome import State, classify
+from ccf_operator.domain.helper_pods.outcome import State, classify, waiting_cause
 from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.modes import Mode, mode_of
 from ccf_operator.domain.observation import Observation, PodView
@@ -67,7 +67,7 @@ def describe_restore(observation: Observation) -> tuple[str, bool]:
         return f"The operator could not restore the backup and will retry: {why}", True
     if outcome.state is State.RUNNING:
         return f"Pod {pod.name} is downloading and verifying the backup.", False
-    waits = pod.unschedulable or pod.scanner.waiting_message or pod.scanner.waiting_reason
+    waits = waiting_cause(pod)
     return f"Pod {pod.name}, which restores the backup, has not started yet{f': {waits}' if waits else '.'}", False
 
 

@@ -86,7 +86,7 @@ def _keys(options: Namespace) -> Keys:
     try:
         asyncio.run(keys.test_signer())
     except KeyFailure as error:
-        fix = "To see the command's own errors, run it with any text on its standard input"
+        fix = "You can test the command with any text on its standard input"
         raise BadInput(f"The test of the signer failed. {error}", fix) from None
     return keys
 

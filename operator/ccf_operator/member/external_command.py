@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import glob
 import os
+import re
 import shlex
 import shutil
 import signal
@@ -24,11 +25,14 @@ from subprocess import DEVNULL, PIPE, Popen
 from ccf_operator.inputs import limits
 from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.credentials import decode_binary, is_share, is_signature
-from ccf_operator.member.keys import KeyFailure
+from ccf_operator.member.keys import DECRYPTION_ADVICE, KeyFailure
 
 _PAUSE = 0.01
 _GRACE = 5.0
 """Seconds in which a command can react to SIGTERM, or its child can print a result that is missing at its exit."""
+_NEEDS_EXPANSION = re.compile(r"(^|[=:@])~|\$[\w{(]|[`*]")
+_NO_SHELL = "It runs without a shell, so ~, $VARIABLE and * are not expanded. Write complete paths, or use a script"
+_NO_PROMPT = "It cannot prompt for a passphrase, a PIN or a login"
 
 
 class Unavailable(BadInput):
@@ -51,16 +55,27 @@ class ExternalCommand:
             async with asyncio.timeout(self.timeout):
                 output = await self._exchange(process, data)
         except TimeoutError:
-            raise KeyFailure(f"{self.option} did not finish within {self.timeout:g} seconds") from None
+            problem = f"{self.option} did not finish within {self.timeout:g} seconds"
+            raise KeyFailure(f"{problem}. {_NO_PROMPT}. If it is only slow, raise --command-timeout") from None
         finally:
             threading.Thread(target=_discard_output, args=(process,), daemon=True).start()
             process.stdin.close()
             if process.returncode is None:
                 await _terminate(process)
-        if (code := process.returncode) != 0:
-            cause = f"exited with code {code}" if code > 0 else f"was terminated by signal {-code}"
-            raise KeyFailure(f"{self.option} {cause}")
+        if process.returncode < 0:
+            raise KeyFailure(f"{self.option} was terminated by signal {-process.returncode}")
+        if process.returncode > 0:
+            raise KeyFailure(f"{self.option} exited with code {process.returncode}. {self._likely_causes()}")
         return output
+
+    def _likely_causes(self) -> str:
+        causes = []
+        if any(_NEEDS_EXPANSION.search(argument) for argument in self.arguments):
+            causes.append(_NO_SHELL)
+        causes += [_NO_PROMPT, "Check that it can read its key"]
+        if self.option == "--decrypt-command":
+            causes.append(DECRYPTION_ADVICE)
+        return ". ".join([*causes, "To see its errors, run it in a terminal"])
 
     def _start(self) -> Popen[bytes]:
         try:
@@ -74,7 +89,8 @@ class ExternalCommand:
                 start_new_session=True,
             )
         except OSError as error:
-            raise KeyFailure(f"{self.option} cannot start: {error.strerror}") from None
+            fix = "If it is a script, check its #! line, and that it has no Windows line endings"
+            raise KeyFailure(f"{self.option} cannot start: {error.strerror}. {fix}") from None
 
     async def _exchange(self, process: Popen[bytes], data: bytes) -> bytes:
         """Return the output after the command exits. asyncio would also wait for any daemon that inherited a pipe."""
@@ -164,8 +180,8 @@ def parse_command(text: str, option: str, timeout: float) -> ExternalCommand:
     if {"|", "<", ">", "&&", ";"}.intersection(arguments):
         raise BadInput(f"{option} uses shell syntax, but it runs without a shell", "Put the commands in a script")
     if shutil.which(arguments[0]) is None:
-        raise Unavailable(
-            f"The first word of {option} is not an executable program",
-            "Check its path and permissions. To set environment variables, use a script",
-        )
+        problem = f"The first word of {option} is not an executable program"
+        if _NEEDS_EXPANSION.search(arguments[0]):
+            raise Unavailable(problem, _NO_SHELL)
+        raise Unavailable(problem, "Check its path and permissions. To set environment variables, use a script")
     return ExternalCommand(option, tuple(arguments), timeout)

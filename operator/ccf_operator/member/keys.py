@@ -28,6 +28,8 @@ Operation = Callable[[bytes], Awaitable[bytes]]
 
 TEST_MESSAGE = b"ccf-member-agent key test"
 """CCF accepts only signatures of a CBOR array, so a signature of this text authorizes nothing."""
+DECRYPTION_ADVICE = "It must use the member's encryption key, and RSA-OAEP with SHA-256 as the OAEP and MGF1 digest"
+_OUTPUT_ADVICE = "It must write only the result to its standard output"
 
 
 class KeyFailure(Exception):
@@ -47,7 +49,7 @@ class Keys:
         key = self.certificate.key
         signature = _decode(await self.signer(data), credentials.is_signature)
         if signature is None:
-            raise KeyFailure("The signer did not return an ECDSA signature")
+            raise KeyFailure(f"The signer did not return an ECDSA signature. {_OUTPUT_ADVICE}")
         try:
             raw = cose.to_raw_signature(signature, key)
             r, s = int.from_bytes(raw[: len(raw) // 2]), int.from_bytes(raw[len(raw) // 2 :])
@@ -68,7 +70,8 @@ class Keys:
             raise KeyFailure("The member has a recovery share, but the agent runs with --no-share")
         share = _decode(await self.decrypter(encrypted), credentials.is_share)
         if share is None:
-            raise KeyFailure(f"The decrypter did not return a recovery share of {SHARE_SIZE} bytes")
+            problem = f"The decrypter did not return a recovery share of {SHARE_SIZE} bytes"
+            raise KeyFailure(f"{problem}. {_OUTPUT_ADVICE}. {DECRYPTION_ADVICE}")
         return share
 
     async def test_signer(self) -> None:
@@ -84,7 +87,7 @@ class Keys:
         sample = b"\x01\0\0\0" + os.urandom(SHARE_SIZE - 4)
         sha256 = hashes.SHA256()
         if await self.decrypt(public_key.encrypt(sample, padding.OAEP(padding.MGF1(sha256), sha256, None))) != sample:
-            raise KeyFailure("The decrypter returned the wrong result. It must use RSA-OAEP with SHA-256")
+            raise KeyFailure(f"The decrypter returned the wrong result. {DECRYPTION_ADVICE}")
 
 
 def _decode(output: bytes, fits: Callable[[bytes], bool]) -> bytes | None:

@@ -150,6 +150,24 @@ async def test_failed_command_does_not_leak_its_input_or_output(capfd, source, s
 
 
 @pytest.mark.component
+@pytest.mark.parametrize(
+    ("option", "text", "causes"),
+    [
+        ("--sign-command", "false SECRET~1", ["passphrase"]),
+        ("--sign-command", "false ~/SECRET", ["not expanded", "passphrase"]),
+        ("--sign-command", "false --key=~/SECRET", ["not expanded", "passphrase"]),
+        ("--sign-command", "false $SECRET/key", ["not expanded", "passphrase"]),
+        ("--sign-command", "~/SECRET", ["not expanded"]),
+        ("--decrypt-command", "false SECRET", ["passphrase", "OAEP"]),
+    ],
+)
+async def test_failed_command_names_its_likely_causes(option, text, causes):
+    with pytest.raises((KeyFailure, BadInput)) as failure:
+        await parse_command(text, option, 60).run(b"")
+    assert [word for word in ("not expanded", "passphrase", "OAEP", "SECRET") if word in str(failure.value)] == causes
+
+
+@pytest.mark.component
 async def test_stopping_the_agent_kills_the_command_and_its_children(tmp_path):
     lock, started = tmp_path / "lock", tmp_path / "started"
     task = asyncio.create_task(script(f"flock {lock} sh -c 'touch {started}; sleep 25' & wait").run(b""))

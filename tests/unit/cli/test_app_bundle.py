@@ -11,7 +11,7 @@ import pytest
 from ccf_operator.ccf.governance import messages
 from ccf_operator.cli.app import run
 from ccf_operator.cli.commands.changes import DeployApp
-from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.errors import Exit
 from ccf_operator.cli.governance import proposal_messages
 from ccf_operator.cli.governance.proposal_file import check_prepared, read_proposal
 from ccf_operator.constitution import engine
@@ -23,6 +23,7 @@ APP = {"app.json": METADATA, "src/app.js": SOURCE}
 MODULE = {"name": "app.js", "module": SOURCE}
 BUNDLE = {"metadata": METADATA, "modules": [MODULE]}
 ACTION = {"name": "set_js_app", "args": {"bundle": BUNDLE}}
+ALLOW = "--allow-broken-endpoints"
 KEY = generate_member("alice").key_pem
 
 
@@ -31,14 +32,14 @@ def deploy(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("PATH", "")
 
-    def deploy(files, path=".", code=Exit.DONE):
+    def deploy(files, path=".", code=Exit.DONE, options=()):
         for name, content in files.items():
             Path(name).parent.mkdir(parents=True, exist_ok=True)
             if isinstance(content, Path):
                 Path(name).symlink_to(content)
             else:
                 Path(name).write_text(content if isinstance(content, str) else json.dumps(content))
-        assert run(["app", "deploy", "bank", path, "--dry-run"]) == code
+        assert run(["app", "deploy", "bank", path, "--dry-run", *options]) == code
         return capsys.readouterr()
 
     return deploy
@@ -167,13 +168,26 @@ def test_working_bundle_is_proposed_unchanged_without_a_warning(deploy, source):
         (bundle_with(SOURCE, authnPolicies=[{"all_of": ["jwt", "JWT"]}]), "policy JWT"),
     ],
 )
-def test_broken_endpoint_is_refused_however_it_is_proposed(deploy, bundle, message):
+def test_broken_endpoint_stops_only_a_deploy_that_does_not_allow_it(deploy, capsys, bundle, message):
     actions = [{"name": "set_js_app", "args": {"bundle": bundle}}]
-    assert message in deploy({"p.json": {"actions": actions}}, "p.json", Exit.USAGE).err
-    with pytest.raises(Failure, match=message):
-        read_proposal(Path("p.json"))
-    with pytest.raises(Failure, match=message):
-        check_prepared(messages.proposal(actions, 0), "message")
+    refusal = deploy({"p.json": {"actions": actions}}, "p.json", Exit.USAGE).err
+    assert message in refusal
+    assert ALLOW in refusal
+    allowed = deploy({}, "p.json", options=[ALLOW])
+    assert message in allowed.err
+    assert read_proposal(Path("p.json")) == json.loads(allowed.out)["actions"]
+    assert message in capsys.readouterr().err
+    check_prepared(messages.proposal(actions, 0), "message")
+    assert message in capsys.readouterr().err
+
+
+def test_allowed_fault_hides_neither_other_faults_nor_a_private_key(deploy):
+    stale = {"js_module": "app.js", "js_function": "gone"}
+    files = APP | {"app.json": {"endpoints": {"/": {"get": stale, "put": stale}}}, "src/old.js": " import 'lost';"}
+    out, err = deploy(files, options=[ALLOW])
+    assert all(fault in err for fault in ("imports lost", "GET / uses gone", "PUT / uses gone"))
+    assert out.count("forwarding_required") == 2
+    assert "private key" in deploy({"src/key.js": f"`{KEY}`"}, code=Exit.USAGE, options=[ALLOW]).err
 
 
 @pytest.mark.parametrize(

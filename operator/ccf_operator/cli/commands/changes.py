@@ -34,6 +34,7 @@ from ccf_operator.cli.display.output import write
 from ccf_operator.cli.display.terminal import error_console, warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import app_bundle, confirmation, consortium, participants, proposal_messages
+from ccf_operator.cli.governance.app_check import warn_about_fault
 from ccf_operator.cli.governance.identity import load_encryption_public_key
 from ccf_operator.cli.governance.policy_check import PolicyCheck
 from ccf_operator.cli.governance.proposal_file import checked_actions
@@ -41,6 +42,7 @@ from ccf_operator.cli.governance.signing import SigningRequest
 from ccf_operator.cli.governance.user_validity import refuse_unusable
 from ccf_operator.cli.sessions.session import Session
 from ccf_operator.inputs import limits, user_keys
+from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.durable_files import replace_file
 from ccf_operator.model.identity import load_certificate
 
@@ -97,12 +99,15 @@ class DeployApp:
         Path,
         typer.Argument(metavar="PATH", help="Directory with app.json and src/, bundle.json, or set_js_app proposal."),
     ]
+    allow_broken_endpoints: Annotated[
+        bool, typer.Option("--allow-broken-endpoints", help="Only warn about endpoints and modules that cannot work.")
+    ] = False
 
     async def change(self, target: Target, *, dry_run: bool) -> Change:
         if (path := app_bundle.locate_app(self.path)) != self.path:
             _note(f"Using the build in {path}.")
-        original = app_bundle.read_app(path)
-        [action] = checked_actions([deepcopy(original)], name_of(path))
+        original = app_bundle.read_app(path, self._report)
+        [action] = checked_actions([deepcopy(original)], name_of(path), self._report)
         size = len(messages.proposal([action], 0).payload)
         limits.PROPOSAL.check(size, name_of(path))
         if size > _DEFAULT_PAYLOAD_LIMIT:
@@ -119,6 +124,12 @@ class DeployApp:
             return action
 
         return Change(action, resolve, is_checked=True)
+
+    def _report(self, fault: BadInput) -> None:
+        if not self.allow_broken_endpoints:
+            fix = f"{fault.fix}\nTo deploy the application anyway, add --allow-broken-endpoints"
+            raise BadInput(fault.problem, fix)
+        warn_about_fault(fault)
 
 
 @dataclass(frozen=True)

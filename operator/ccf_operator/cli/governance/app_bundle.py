@@ -10,7 +10,7 @@ from pathlib import Path
 from ccf_operator.ccf.governance.actions import set_js_app
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.cli.arguments.user_files import check_total_size, name_of, read_bytes
-from ccf_operator.cli.governance.app_check import endpoints_in
+from ccf_operator.cli.governance.app_check import ReportFault, endpoints_in
 from ccf_operator.cli.governance.app_modules import possible_imports, static_imports
 from ccf_operator.inputs import limits
 from ccf_operator.inputs.user_keys import embeds_private_key
@@ -29,7 +29,7 @@ def locate_app(path: Path) -> Path:
     return path
 
 
-def read_app(path: Path) -> Action:
+def read_app(path: Path, report: ReportFault) -> Action:
     """Return the action that installs the application. Raises BadInput, or Failure if a file cannot be read."""
     if not os.path.isdir(path):
         return _read_bundle(path)
@@ -38,7 +38,7 @@ def read_app(path: Path) -> Action:
         raise BadInput(f"Directory {path} contains neither app.json nor dist/app.json", f"{_FORMS}. {_BUILD}")
     metadata = parse_json(_read(file), str(file))
     entries = {module for _, module, _ in endpoints_in(metadata, str(file))}
-    return set_js_app(metadata, _read_modules(path / "src", entries))
+    return set_js_app(metadata, _read_modules(path / "src", entries, report))
 
 
 def _read_bundle(file: Path) -> Action:
@@ -54,7 +54,7 @@ def _read_bundle(file: Path) -> Action:
     return {"name": "set_js_app", "args": args}
 
 
-def _read_modules(root: Path, entries: set[str]) -> dict[str, str]:
+def _read_modules(root: Path, entries: set[str], report: ReportFault) -> dict[str, str]:
     """Read the application's own modules and everything that they import, sorted by name.
 
     Rollup writes dependencies to src/node_modules, so a file there or in a hidden directory counts if it is imported.
@@ -74,10 +74,20 @@ def _read_modules(root: Path, entries: set[str]) -> dict[str, str]:
             raise BadInput(f"{root / name} links to a file outside {root}", "Replace the link with a copy of the file")
         source = modules[name] = _read(root / name)
         possible = possible_imports(name, source)
-        if possible - available and (absent := static_imports(name, source) - available):
-            raise BadInput(f"{root / name} imports {min(absent)}, but {root} has no such JavaScript file", _BUILD)
+        if possible - available:
+            _check_imports(root, name, source, available, report)
         pending |= (possible & available) - modules.keys()
     return dict(sorted(modules.items()))
+
+
+def _check_imports(root: Path, name: str, source: str, available: set[str], report: ReportFault) -> None:
+    try:
+        imports = static_imports(name, source)
+    except BadInput as fault:
+        report(fault)
+        return
+    for absent in sorted(imports - available):
+        report(BadInput(f"{root / name} imports {absent}, but {root} has no such JavaScript file", _BUILD))
 
 
 def _javascript_files(root: Path) -> Iterator[str]:

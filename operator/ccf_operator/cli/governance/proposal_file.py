@@ -16,7 +16,7 @@ from ccf_operator.cli.constitution.sample_service import make_sample
 from ccf_operator.cli.constitution.trial import try_constitution, warn_about
 from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.governance.app_check import check_and_complete
+from ccf_operator.cli.governance.app_check import ReportFault, check_and_complete, warn_about_fault
 from ccf_operator.constitution import engine
 from ccf_operator.inputs import limits, user_keys
 from ccf_operator.inputs.user_text import decode_text, parse_json
@@ -42,11 +42,11 @@ def _actions_in(proposal: Any, name: str) -> list[Action]:
     return checked_actions(proposal["actions"], name)
 
 
-def checked_actions(actions: Sequence[Any], name: str) -> list[Action]:
+def checked_actions(actions: Sequence[Any], name: str, report: ReportFault = warn_about_fault) -> list[Action]:
     """Return the actions with their certificates and keys in standard form. Raises Failure if one is invalid."""
     _refuse_private_key(json.dumps(list(actions)), name)
     with refusing_bad_input():
-        return [_action(one, f"actions[{index}]", name) for index, one in enumerate(actions)]
+        return [_action(one, f"actions[{index}]", name, report) for index, one in enumerate(actions)]
 
 
 def read_ballot(file: Path) -> str:
@@ -103,7 +103,7 @@ def _refuse_private_key(text: str, name: str) -> None:
         )
 
 
-def _action(action: Any, place: str, name: str) -> Action:
+def _action(action: Any, place: str, name: str, report: ReportFault) -> Action:
     if not isinstance(action, dict) or not isinstance(action.get("name"), str):
         raise Failure(Exit.USAGE, f'{place} in {name} is not an object with a "name" string', _SHAPE)
     args = action.get("args")
@@ -116,7 +116,7 @@ def _action(action: Any, place: str, name: str) -> Action:
             warn_about(try_constitution(args["constitution"], NEWEST, make_sample()))
     match action:  # A custom constitution can define another form of bundle.
         case {"name": "set_js_app", "args": {"bundle": {"modules": list()} as bundle}}:
-            check_and_complete(bundle, name)
+            check_and_complete(bundle, name, report)
     if not args or action["name"] not in (ActionName.SET_MEMBER, "set_user"):
         return action
     args = dict(args)

@@ -75,9 +75,10 @@ def pages_of(definition: Mapping[str, Any], tables: Tables) -> dict[str, str]:
 
 
 def _head(title: str, explained: str) -> str:
+    extent = "some of the" if title.startswith(labels.KIND) else "the same"
     return (
-        f"# {title}\n\nThis page is generated from the models by `make docs`. `kubectl explain {explained}` shows the "
-        "same descriptions. Fields of the same type link to one table, which is named after one of them.\n\n"
+        f"# {title}\n\nThis page is generated from the models by `make docs`. `kubectl explain {explained}` shows "
+        f"{extent} descriptions. Fields of the same type link to one table, which is named after one of them.\n\n"
     )
 
 

@@ -124,7 +124,6 @@ spec:
                   type: object
                   properties:
                     name:
-                      description: Name of the object in the same namespace.
                       type: string
                       minLength: 1
                       maxLength: 253
@@ -158,26 +157,21 @@ spec:
                   type: object
                   properties:
                     name:
-                      description: Name of the variable.
                       type: string
                       maxLength: 253
                       x-kubernetes-validations:
                       - rule: self.matches(r'^[-._a-zA-Z][-._a-zA-Z0-9]*$')
                         message: Use letters, digits, '_', '-' and '.'. Do not start the name with a digit.
                     value:
-                      description: Value of the variable.
                       type: string
                       maxLength: 4096
                     valueFrom:
-                      description: Source of the value.
                       type: object
                       properties:
                         secretKeyRef:
-                          description: Key of a Secret.
                           type: object
                           properties:
                             name:
-                              description: Name of the object in the same namespace.
                               type: string
                               minLength: 1
                               maxLength: 253
@@ -185,7 +179,6 @@ spec:
                               - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                 message: Use a name with only lower-case letters, digits, '-' and '.'.
                             key:
-                              description: Key in the ConfigMap or Secret.
                               type: string
                               minLength: 1
                               maxLength: 253
@@ -193,17 +186,14 @@ spec:
                               - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
                                 message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
                             optional:
-                              description: If true, it does not have to exist.
                               type: boolean
                           required:
                           - key
                           - name
                         fieldRef:
-                          description: Field of the pod.
                           type: object
                           properties:
                             fieldPath:
-                              description: Path of the field.
                               type: string
                               enum: &id007
                               - metadata.name
@@ -272,7 +262,6 @@ spec:
                           type: object
                           properties:
                             name:
-                              description: Name of the ConfigMap, in the namespace of the network.
                               type: string
                               minLength: 1
                               maxLength: 253
@@ -280,7 +269,6 @@ spec:
                               - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                 message: Use a name with only lower-case letters, digits, '-' and '.'.
                             key:
-                              description: Key in the ConfigMap.
                               type: string
                               minLength: 1
                               maxLength: 253
@@ -311,7 +299,6 @@ spec:
                           type: object
                           properties:
                             name:
-                              description: Name of the ConfigMap, in the namespace of the network.
                               type: string
                               minLength: 1
                               maxLength: 253
@@ -319,7 +306,6 @@ spec:
                               - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                 message: Use a name with only lower-case letters, digits, '-' and '.'.
                             key:
-                              description: Key in the ConfigMap.
                               type: string
                               minLength: 1
                               maxLength: 253
@@ -370,7 +356,6 @@ spec:
                     type: object
                     properties:
                       name:
-                        description: Name of the object in the same namespace.
                         type: string
                         minLength: 1
                         maxLength: 253
@@ -662,7 +647,6 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
@@ -690,7 +674,6 @@ spec:
                                 type: object
                                 properties:
                                   name:
-                                    description: Name of the object in the same namespace.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -698,7 +681,6 @@ spec:
                                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                       message: Use a name with only lower-case letters, digits, '-' and '.'.
                                   key:
-                                    description: Key in the ConfigMap or Secret.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -713,7 +695,6 @@ spec:
                                 type: object
                                 properties:
                                   name:
-                                    description: Name of the object in the same namespace.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -721,7 +702,6 @@ spec:
                                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                       message: Use a name with only lower-case letters, digits, '-' and '.'.
                                   key:
-                                    description: Key in the ConfigMap or Secret.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -811,7 +791,6 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
@@ -839,7 +818,6 @@ spec:
                                 type: object
                                 properties:
                                   name:
-                                    description: Name of the object in the same namespace.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -847,7 +825,6 @@ spec:
                                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                       message: Use a name with only lower-case letters, digits, '-' and '.'.
                                   key:
-                                    description: Key in the ConfigMap or Secret.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -862,7 +839,6 @@ spec:
                                 type: object
                                 properties:
                                   name:
-                                    description: Name of the object in the same namespace.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -870,7 +846,6 @@ spec:
                                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                       message: Use a name with only lower-case letters, digits, '-' and '.'.
                                   key:
-                                    description: Key in the ConfigMap or Secret.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -909,7 +884,6 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
@@ -937,7 +911,6 @@ spec:
                                 type: object
                                 properties:
                                   name:
-                                    description: Name of the object in the same namespace.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -945,7 +918,6 @@ spec:
                                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                       message: Use a name with only lower-case letters, digits, '-' and '.'.
                                   key:
-                                    description: Key in the ConfigMap or Secret.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -960,7 +932,6 @@ spec:
                                 type: object
                                 properties:
                                   name:
-                                    description: Name of the object in the same namespace.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -968,7 +939,6 @@ spec:
                                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                       message: Use a name with only lower-case letters, digits, '-' and '.'.
                                   key:
-                                    description: Key in the ConfigMap or Secret.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -1020,7 +990,6 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
@@ -1131,15 +1100,12 @@ spec:
                 type: object
                 properties:
                   source:
-                    description: Location of the backup. Set exactly one of s3, azure, gcs, persistentVolumeClaim and volumeSnapshot.
                     type: object
                     properties:
                       s3:
-                        description: S3-compatible bucket that stores the backups.
                         type: object
                         properties:
                           bucket:
-                            description: Name of the bucket. The bucket must already exist.
                             type: string
                             minLength: 3
                             maxLength: 63
@@ -1147,25 +1113,19 @@ spec:
                             - rule: self.matches(r'^[a-z0-9][a-z0-9.-]*[a-z0-9]$')
                               message: Use a bucket name of lower-case letters and digits, with '-' and '.' only inside.
                           endpoint:
-                            description: URL of the object storage service. Defaults to AWS S3.
                             type: string
                             maxLength: 300
                             x-kubernetes-validations:
                             - rule: self.matches(r'^https?://[^\s/@]+$')
                               message: Use https://HOST[:PORT] or http://HOST[:PORT], without a login or a path.
                           region:
-                            description: Region of the bucket. Defaults to us-east-1.
                             type: string
                             minLength: 1
                             maxLength: 64
                           credentialsSecretRef:
-                            description: Secret with the keys AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, optionally, AWS_SESSION_TOKEN.
-                              It is mounted into the backup pod, and the operator never reads it. Set exactly one of credentialsSecretRef
-                              and serviceAccountName.
                             type: object
                             properties:
                               name:
-                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
@@ -1175,8 +1135,6 @@ spec:
                             required:
                             - name
                           serviceAccountName:
-                            description: ServiceAccount of the backup pod, which receives bucket credentials through workload
-                              identity. Use it instead of credentialsSecretRef.
                             type: string
                             minLength: 1
                             maxLength: 253
@@ -1184,16 +1142,12 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                               message: Use a name with only lower-case letters, digits, '-' and '.'.
                           certificateAuthority:
-                            description: CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set
-                              exactly one of configMapKeyRef and secretKeyRef.
                             type: object
                             properties:
                               configMapKeyRef:
-                                description: ConfigMap key that holds the CA certificates.
                                 type: object
                                 properties:
                                   name:
-                                    description: Name of the object in the same namespace.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -1201,7 +1155,6 @@ spec:
                                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                       message: Use a name with only lower-case letters, digits, '-' and '.'.
                                   key:
-                                    description: Key in the ConfigMap or Secret.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -1212,11 +1165,9 @@ spec:
                                 - key
                                 - name
                               secretKeyRef:
-                                description: Secret key that holds the CA certificates.
                                 type: object
                                 properties:
                                   name:
-                                    description: Name of the object in the same namespace.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -1224,7 +1175,6 @@ spec:
                                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                       message: Use a name with only lower-case letters, digits, '-' and '.'.
                                   key:
-                                    description: Key in the ConfigMap or Secret.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -1235,31 +1185,22 @@ spec:
                                 - key
                                 - name
                           addressingStyle:
-                            description: 'Where requests name the bucket. Path: after the endpoint. VirtualHosted: before
-                              the endpoint''s host name, which some providers require. Defaults to Path.'
                             type: string
                             enum: *id001
                           serverSideEncryption:
-                            description: Server-side encryption algorithm for uploaded files. Defaults to the bucket's setting.
                             type: string
                             enum: *id002
                           sseKMSKeyId:
-                            description: ID of the KMS key for aws:kms encryption. Defaults to the account's default key.
                             type: string
                             minLength: 1
                             maxLength: 2048
                           objectLockRetention:
-                            description: Protects uploaded files from deletion for a period. The bucket must have Object Lock
-                              enabled. A file that an earlier backup uploaded keeps its original retention date.
                             type: object
                             properties:
                               mode:
-                                description: 'Retention mode. GOVERNANCE: users with the necessary permission can remove the
-                                  lock. COMPLIANCE: no user can remove it.'
                                 type: string
                                 enum: *id003
                               days:
-                                description: Number of days after the upload during which a file cannot be deleted.
                                 type: integer
                                 minimum: 1
                                 maximum: 36500
@@ -1270,11 +1211,9 @@ spec:
                         required:
                         - bucket
                       azure:
-                        description: Azure Blob Storage container that stores the backups.
                         type: object
                         properties:
                           container:
-                            description: Name of the container. The container must already exist.
                             type: string
                             minLength: 3
                             maxLength: 63
@@ -1283,8 +1222,6 @@ spec:
                               message: Use a container name of lower-case letters and digits, with single '-' characters only
                                 inside.
                           storageAccount:
-                            description: Name of the storage account. Defaults to the account in the credentials Secret. Required
-                              with serviceAccountName.
                             type: string
                             minLength: 3
                             maxLength: 24
@@ -1292,8 +1229,6 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]+$')
                               message: Use only the account's name, which consists of lower-case letters and digits.
                           endpoint:
-                            description: URL of the account's Blob service, without the container. Defaults to the endpoint
-                              in the connection string, or else to https://<storageAccount>.blob.core.windows.net.
                             type: string
                             maxLength: 300
                             x-kubernetes-validations:
@@ -1301,13 +1236,9 @@ spec:
                               message: Use a URL with https:// or http:// and without a container or a SAS token, such as
                                 https://myaccount.blob.core.windows.net.
                           credentialsSecretRef:
-                            description: Secret with one of the keys AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN and AZURE_STORAGE_CONNECTION_STRING
-                              and, optionally, AZURE_STORAGE_ACCOUNT. It is mounted into the backup pod, and the operator
-                              never reads it. Set exactly one of credentialsSecretRef and serviceAccountName.
                             type: object
                             properties:
                               name:
-                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
@@ -1317,8 +1248,6 @@ spec:
                             required:
                             - name
                           serviceAccountName:
-                            description: ServiceAccount of the backup pod, which signs in through Microsoft Entra Workload
-                              ID. The operator adds the label azure.workload.identity/use to the pod. Use it instead of credentialsSecretRef.
                             type: string
                             minLength: 1
                             maxLength: 253
@@ -1326,16 +1255,12 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                               message: Use a name with only lower-case letters, digits, '-' and '.'.
                           certificateAuthority:
-                            description: CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set
-                              exactly one of configMapKeyRef and secretKeyRef.
                             type: object
                             properties:
                               configMapKeyRef:
-                                description: ConfigMap key that holds the CA certificates.
                                 type: object
                                 properties:
                                   name:
-                                    description: Name of the object in the same namespace.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -1343,7 +1268,6 @@ spec:
                                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                       message: Use a name with only lower-case letters, digits, '-' and '.'.
                                   key:
-                                    description: Key in the ConfigMap or Secret.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -1354,11 +1278,9 @@ spec:
                                 - key
                                 - name
                               secretKeyRef:
-                                description: Secret key that holds the CA certificates.
                                 type: object
                                 properties:
                                   name:
-                                    description: Name of the object in the same namespace.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -1366,7 +1288,6 @@ spec:
                                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                       message: Use a name with only lower-case letters, digits, '-' and '.'.
                                   key:
-                                    description: Key in the ConfigMap or Secret.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -1379,11 +1300,9 @@ spec:
                         required:
                         - container
                       gcs:
-                        description: Google Cloud Storage bucket that stores the backups.
                         type: object
                         properties:
                           bucket:
-                            description: Name of the bucket. The bucket must already exist.
                             type: string
                             minLength: 3
                             maxLength: 222
@@ -1392,20 +1311,15 @@ spec:
                               message: Use a bucket name of lower-case letters and digits, with '-', '_' and '.' only inside,
                                 and without gs://.
                           endpoint:
-                            description: URL of the Cloud Storage XML API. Defaults to https://storage.googleapis.com.
                             type: string
                             maxLength: 300
                             x-kubernetes-validations:
                             - rule: self.matches(r'^https?://[^\s/@?#]+/?$')
                               message: Use https://HOST[:PORT] or http://HOST[:PORT], without a login or a path.
                           credentialsSecretRef:
-                            description: Secret with the JSON key file of a Google service account, as its only key or as
-                              credentials.json. It is mounted into the backup pod, and the operator never reads it. Set exactly
-                              one of credentialsSecretRef and serviceAccountName.
                             type: object
                             properties:
                               name:
-                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
@@ -1415,8 +1329,6 @@ spec:
                             required:
                             - name
                           serviceAccountName:
-                            description: ServiceAccount of the backup pod, which signs in through Workload Identity Federation
-                              for GKE. Use it instead of credentialsSecretRef.
                             type: string
                             minLength: 1
                             maxLength: 253
@@ -1424,16 +1336,12 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                               message: Use a name with only lower-case letters, digits, '-' and '.'.
                           certificateAuthority:
-                            description: CA certificates (PEM) to trust for the endpoint, in addition to the public CAs. Set
-                              exactly one of configMapKeyRef and secretKeyRef.
                             type: object
                             properties:
                               configMapKeyRef:
-                                description: ConfigMap key that holds the CA certificates.
                                 type: object
                                 properties:
                                   name:
-                                    description: Name of the object in the same namespace.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -1441,7 +1349,6 @@ spec:
                                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                       message: Use a name with only lower-case letters, digits, '-' and '.'.
                                   key:
-                                    description: Key in the ConfigMap or Secret.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -1452,11 +1359,9 @@ spec:
                                 - key
                                 - name
                               secretKeyRef:
-                                description: Secret key that holds the CA certificates.
                                 type: object
                                 properties:
                                   name:
-                                    description: Name of the object in the same namespace.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -1464,7 +1369,6 @@ spec:
                                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                       message: Use a name with only lower-case letters, digits, '-' and '.'.
                                   key:
-                                    description: Key in the ConfigMap or Secret.
                                     type: string
                                     minLength: 1
                                     maxLength: 253
@@ -1477,11 +1381,9 @@ spec:
                         required:
                         - bucket
                       persistentVolumeClaim:
-                        description: PVC that stores the backups.
                         type: object
                         properties:
                           claimName:
-                            description: Name of the PVC, in the namespace of the network.
                             type: string
                             minLength: 1
                             maxLength: 253
@@ -1491,8 +1393,6 @@ spec:
                         required:
                         - claimName
                       prefix:
-                        description: Path in the bucket, container or PVC under which the backups are stored. Defaults to
-                          <namespace>/<network>. Two networks must not share a prefix.
                         type: string
                         maxLength: 200
                         x-kubernetes-validations:
@@ -1500,23 +1400,18 @@ spec:
                           message: Use names of letters, digits, '-', '_' and '.' with one '/' between them, such as prod/bank.
                             A name cannot begin with '.'.
                       proxy:
-                        description: HTTP proxy for s3, azure or gcs. Defaults to the variables HTTPS_PROXY, HTTP_PROXY and
-                          NO_PROXY, if your cluster injects them into pods.
                         type: object
                         properties:
                           url:
-                            description: URL of the proxy, without a user name or password.
                             type: string
                             maxLength: 300
                             x-kubernetes-validations:
                             - rule: self.matches(r'^https?://[A-Za-z0-9._:\[\]-]+/?$')
                               message: Use a URL such as http://proxy.example:3128. Put a user name and password in proxy.credentialsSecretRef.
                           credentialsSecretRef:
-                            description: Secret with the keys username and password, if the proxy requires them.
                             type: object
                             properties:
                               name:
-                                description: Name of the object in the same namespace.
                                 type: string
                                 minLength: 1
                                 maxLength: 253
@@ -1526,18 +1421,14 @@ spec:
                             required:
                             - name
                           noProxy:
-                            description: Comma-separated host names, domains, IP addresses and CIDR blocks to reach directly,
-                              as in NO_PROXY. Cloud metadata services are always reached directly.
                             type: string
                             maxLength: 2048
                         required:
                         - url
                       volumeSnapshot:
-                        description: VolumeSnapshot of a node's volume to restore from.
                         type: object
                         properties:
                           name:
-                            description: Name of the object in the same namespace.
                             type: string
                             minLength: 1
                             maxLength: 253
@@ -1579,8 +1470,6 @@ spec:
                     - rule: '!has(self.proxy) || has(self.s3) || has(self.azure) || has(self.gcs)'
                       message: proxy can be used only with s3, azure or gcs. Remove proxy.
                   backup:
-                    description: Name of the backup to restore. Defaults to the backup that reaches furthest in the ledger.
-                      Required if the location has several branches or an unreadable manifest.
                     type: string
                     minLength: 1
                     maxLength: 253
@@ -1588,20 +1477,15 @@ spec:
                     - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                       message: Use a name with only lower-case letters, digits, '-' and '.'.
                   archive:
-                    description: Restores the archive that a CCFArchive wrote to the location, instead of a backup.
                     type: object
                     properties:
                       txID:
-                        description: TxID of the last signature to restore. Defaults to the archive's end.
                         type: string
                         maxLength: 41
                         x-kubernetes-validations:
                         - rule: self.matches(r'^[0-9]+\.[0-9]+$')
                           message: Use a TxID in the form view.seqno, such as 2.345.
                   ifEmpty:
-                    description: What the operator does if the location is empty. Fail, the default, reports an error and
-                      retries. Create starts a new service. A location that is unreachable or damaged never counts as empty.
-                      Create cannot be used with backup, archive.txID or source.volumeSnapshot.
                     type: string
                     enum: *id004
                 required:
@@ -1695,7 +1579,6 @@ spec:
                         type: object
                         properties:
                           name:
-                            description: Name of the object in the same namespace.
                             type: string
                             minLength: 1
                             maxLength: 253
@@ -2142,28 +2025,23 @@ spec:
                       type: object
                       properties:
                         maxBodySize:
-                          description: Maximum size of a request body. CCF's default is 1MB.
                           type: string
                           maxLength: 16
                           x-kubernetes-validations:
                           - rule: self.matches(r'^[1-9][0-9]*(B|KB|MB|GB)$')
                             message: Use an integer with the unit B, KB, MB or GB, such as 5MB.
                         maxHeaderSize:
-                          description: Maximum size of one request header. CCF's default is 16KB.
                           type: string
                           maxLength: 16
                           x-kubernetes-validations:
                           - rule: self.matches(r'^[1-9][0-9]*(B|KB|MB|GB)$')
                             message: Use an integer with the unit B, KB, MB or GB, such as 5MB.
                         maxHeadersCount:
-                          description: Maximum number of headers in one request. CCF's default is 256.
                           type: integer
                           minimum: 1
                           maximum: 100000
                           format: int32
                         maxRequestTargetSize:
-                          description: Maximum size of a request's path and query. CCF's default is 16KB. Requires CCF 7.0.16
-                            or later.
                           type: string
                           maxLength: 16
                           x-kubernetes-validations:
@@ -2600,7 +2478,6 @@ spec:
                         type: object
                         properties:
                           name:
-                            description: Name of the object in the same namespace.
                             type: string
                             minLength: 1
                             maxLength: 253
@@ -2608,7 +2485,6 @@ spec:
                             - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                               message: Use a name with only lower-case letters, digits, '-' and '.'.
                           key:
-                            description: Key in the ConfigMap or Secret.
                             type: string
                             minLength: 1
                             maxLength: 253
@@ -2886,7 +2762,6 @@ spec:
                       type: object
                       properties:
                         name:
-                          description: Name of the container.
                           type: string
                           maxLength: 63
                           x-kubernetes-validations:
@@ -2895,7 +2770,6 @@ spec:
                           - rule: '!(self in [''ccf'', ''stage'', ''sync'', ''sender'', ''scanner'', ''explorer''])'
                             message: Use another value. The operator reserves ccf, stage, sync, sender, scanner, explorer.
                         image:
-                          description: Container image.
                           type: string
                           minLength: 1
                           maxLength: 1024
@@ -2903,28 +2777,24 @@ spec:
                           - rule: self.matches(r'^\S+$')
                             message: Use an image reference without spaces, such as registry.example/ccf-app:7.0.0.
                         imagePullPolicy:
-                          description: Pull policy of the image. Defaults to IfNotPresent.
                           type: string
                           enum:
                           - Always
                           - IfNotPresent
                           - Never
                         command:
-                          description: Replaces the image's entrypoint.
                           type: array
                           maxItems: 64
                           items:
                             type: string
                             maxLength: 4096
                         args:
-                          description: Arguments of the entrypoint.
                           type: array
                           maxItems: 64
                           items:
                             type: string
                             maxLength: 4096
                         env:
-                          description: Environment variables.
                           type: array
                           maxItems: 64
                           x-kubernetes-list-map-keys:
@@ -2934,26 +2804,21 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of the variable.
                                 type: string
                                 maxLength: 253
                                 x-kubernetes-validations:
                                 - rule: self.matches(r'^[-._a-zA-Z][-._a-zA-Z0-9]*$')
                                   message: Use letters, digits, '_', '-' and '.'. Do not start the name with a digit.
                               value:
-                                description: Value of the variable.
                                 type: string
                                 maxLength: 4096
                               valueFrom:
-                                description: Source of the value.
                                 type: object
                                 properties:
                                   secretKeyRef:
-                                    description: Key of a Secret.
                                     type: object
                                     properties:
                                       name:
-                                        description: Name of the object in the same namespace.
                                         type: string
                                         minLength: 1
                                         maxLength: 253
@@ -2961,7 +2826,6 @@ spec:
                                         - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                           message: Use a name with only lower-case letters, digits, '-' and '.'.
                                       key:
-                                        description: Key in the ConfigMap or Secret.
                                         type: string
                                         minLength: 1
                                         maxLength: 253
@@ -2969,17 +2833,14 @@ spec:
                                         - rule: self.matches(r'^[-._a-zA-Z0-9]+$')
                                           message: Use a valid ConfigMap or Secret key, such as alice_cert.pem.
                                       optional:
-                                        description: If true, it does not have to exist.
                                         type: boolean
                                     required:
                                     - key
                                     - name
                                   fieldRef:
-                                    description: Field of the pod.
                                     type: object
                                     properties:
                                       fieldPath:
-                                        description: Path of the field.
                                         type: string
                                         enum: *id007
                                     required:
@@ -2993,7 +2854,6 @@ spec:
                             - rule: has(self.value) != has(self.valueFrom)
                               message: Set exactly one of value and valueFrom.
                         ports:
-                          description: Ports that the NetworkPolicy opens to `networkPolicy.clients`.
                           type: array
                           maxItems: 8
                           x-kubernetes-list-map-keys:
@@ -3003,7 +2863,6 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of the port.
                                 type: string
                                 maxLength: 15
                                 x-kubernetes-validations:
@@ -3012,7 +2871,6 @@ spec:
                                 - rule: '!(self in [''client'', ''operator'', ''node'', ''join'', ''progress''])'
                                   message: Use another value. The operator reserves client, operator, node, join, progress.
                               containerPort:
-                                description: TCP port number.
                                 type: integer
                                 minimum: 1024
                                 maximum: 65535
@@ -3024,15 +2882,12 @@ spec:
                             - containerPort
                             - name
                         resources:
-                          description: Resources, in addition to `pods.resources`.
                           type: object
                           properties:
                             requests:
-                              description: Resources to reserve.
                               type: object
                               properties:
                                 cpu:
-                                  description: CPU, such as `250m`.
                                   maxLength: 32
                                   x-kubernetes-int-or-string: true
                                   pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
@@ -3040,7 +2895,6 @@ spec:
                                   - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                                     message: Use a quantity such as 500m, 2 or 256Mi.
                                 memory:
-                                  description: Memory, such as `256Mi`.
                                   maxLength: 32
                                   x-kubernetes-int-or-string: true
                                   pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
@@ -3048,7 +2902,6 @@ spec:
                                   - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                                     message: Use a quantity such as 500m, 2 or 256Mi.
                                 ephemeral-storage:
-                                  description: Local disk space, such as `1Gi`.
                                   maxLength: 32
                                   x-kubernetes-int-or-string: true
                                   pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
@@ -3056,11 +2909,9 @@ spec:
                                   - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                                     message: Use a quantity such as 500m, 2 or 256Mi.
                             limits:
-                              description: Maximum resources that a container can use.
                               type: object
                               properties:
                                 cpu:
-                                  description: CPU, such as `250m`.
                                   maxLength: 32
                                   x-kubernetes-int-or-string: true
                                   pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
@@ -3068,7 +2919,6 @@ spec:
                                   - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                                     message: Use a quantity such as 500m, 2 or 256Mi.
                                 memory:
-                                  description: Memory, such as `256Mi`.
                                   maxLength: 32
                                   x-kubernetes-int-or-string: true
                                   pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
@@ -3076,7 +2926,6 @@ spec:
                                   - rule: 'type(self) == string ? isQuantity(self) : self >= 0'
                                     message: Use a quantity such as 500m, 2 or 256Mi.
                                 ephemeral-storage:
-                                  description: Local disk space, such as `1Gi`.
                                   maxLength: 32
                                   x-kubernetes-int-or-string: true
                                   pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
@@ -3099,7 +2948,6 @@ spec:
                             message: requests.ephemeral-storage cannot exceed limits.ephemeral-storage. Lower the request
                               or raise the limit.
                         volumeMounts:
-                          description: Volumes to mount.
                           type: array
                           maxItems: 16
                           x-kubernetes-list-map-keys:
@@ -3109,25 +2957,21 @@ spec:
                             type: object
                             properties:
                               name:
-                                description: Name of a volume in `pods.volumes`.
                                 type: string
                                 maxLength: 63
                               mountPath:
-                                description: Path in the container.
                                 type: string
                                 maxLength: 256
                                 x-kubernetes-validations:
                                 - rule: self.matches(r'^(/[.]?[-_a-zA-Z0-9][-._a-zA-Z0-9]*)+$')
                                   message: Use an absolute path without '..' or a trailing slash, such as /etc/app.
                               subPath:
-                                description: Part of the volume to mount.
                                 type: string
                                 maxLength: 256
                                 x-kubernetes-validations:
                                 - rule: self.matches(r'^[.]?[-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[.]?[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*$')
                                   message: Use a relative path without '..', such as ca.pem.
                               readOnly:
-                                description: If true, the mount is read-only.
                                 type: boolean
                             required:
                             - mountPath
@@ -3150,7 +2994,6 @@ spec:
                       type: object
                       properties:
                         name:
-                          description: Name of the volume.
                           type: string
                           maxLength: 63
                           x-kubernetes-validations:
@@ -3159,11 +3002,9 @@ spec:
                           - rule: '!(self in [''ledger'', ''config'', ''work''])'
                             message: Use another value. The operator reserves ledger, config, work.
                         configMap:
-                          description: ConfigMap that provides the files.
                           type: object
                           properties:
                             name:
-                              description: Name of the object in the same namespace.
                               type: string
                               minLength: 1
                               maxLength: 253
@@ -3171,16 +3012,13 @@ spec:
                               - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                 message: Use a name with only lower-case letters, digits, '-' and '.'.
                             optional:
-                              description: If true, it does not have to exist.
                               type: boolean
                           required:
                           - name
                         secret:
-                          description: Secret that provides the files.
                           type: object
                           properties:
                             secretName:
-                              description: Name of the Secret.
                               type: string
                               minLength: 1
                               maxLength: 253
@@ -3188,19 +3026,15 @@ spec:
                               - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                 message: Use a name with only lower-case letters, digits, '-' and '.'.
                             optional:
-                              description: If true, it does not have to exist.
                               type: boolean
                           required:
                           - secretName
                         emptyDir:
-                          description: Directory that is deleted with the pod.
                           type: object
                           properties:
                             medium:
-                              description: If Memory, the directory is a tmpfs.
                               type: string
                             sizeLimit:
-                              description: Size above which the kubelet evicts the pod.
                               maxLength: 32
                               x-kubernetes-int-or-string: true
                               pattern: ^([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[mkMGTPE]|[eE][0-9]{1,2})?$
@@ -3223,11 +3057,9 @@ spec:
                       type: object
                       properties:
                         name:
-                          description: Name of a volume in `pods.volumes`.
                           type: string
                           maxLength: 63
                         mountPath:
-                          description: Path in the container.
                           type: string
                           maxLength: 256
                           x-kubernetes-validations:
@@ -3236,14 +3068,12 @@ spec:
                           - rule: '!self.matches(''^/(ledger|config|work|dev|proc|sys)(/|$)'')'
                             message: Use a path outside /ledger, /config, /work, /dev, /proc and /sys.
                         subPath:
-                          description: Part of the volume to mount.
                           type: string
                           maxLength: 256
                           x-kubernetes-validations:
                           - rule: self.matches(r'^[.]?[-_a-zA-Z0-9][-._a-zA-Z0-9]*(/[.]?[-_a-zA-Z0-9][-._a-zA-Z0-9]*)*$')
                             message: Use a relative path without '..', such as ca.pem.
                         readOnly:
-                          description: If true, the mount is read-only.
                           type: boolean
                       required:
                       - mountPath
@@ -3682,7 +3512,6 @@ spec:
                 type: object
                 properties:
                   actor:
-                    description: 'Who must act. Members: the consortium members. Person: an administrator of the network.'
                     type: string
                     enum:
                     - Members
@@ -3725,14 +3554,10 @@ spec:
                     items:
                       type: string
                   errno:
-                    description: Set to `ENOSPC` if the kind is RemoveObstacle and a volume does not have enough free space.
                     type: string
                   missingBytes:
-                    description: Additional free space that is needed, in bytes. Set if the kind is RemoveObstacle and a volume
-                      is too full.
                     type: integer
                   decision:
-                    description: Action of the CCFRecoveryDecision that `command` creates. Set if the kind is Decide.
                     type: string
                     enum:
                     - Approve
@@ -3744,8 +3569,6 @@ spec:
                     - Ignore
                     - Start
                   command:
-                    description: Complete command that performs the action, if there is one. Read `nextStep` for warnings
-                      and alternatives before you run it.
                     type: string
                 required:
                 - actor
@@ -3763,30 +3586,24 @@ spec:
                   type: object
                   properties:
                     type:
-                      description: Type of the condition.
                       type: string
                       maxLength: 316
                     status:
-                      description: 'Status of the condition: True, False or Unknown.'
                       type: string
                       enum:
                       - 'True'
                       - 'False'
                       - Unknown
                     reason:
-                      description: Reason for the status, as one CamelCase word.
                       type: string
                       maxLength: 1024
                     message:
-                      description: Human-readable explanation of the status.
                       type: string
                       maxLength: 32768
                     lastTransitionTime:
-                      description: Time when the status of the condition last changed.
                       type: string
                       format: date-time
                     observedGeneration:
-                      description: Value of `metadata.generation` that the condition is based on.
                       type: integer
                   required:
                   - lastTransitionTime
@@ -3801,7 +3618,6 @@ spec:
                   type: object
                   properties:
                     source:
-                      description: Component that reported the problem.
                       type: string
                       enum:
                       - APIServer
@@ -3811,22 +3627,16 @@ spec:
                       - CCF
                       - Network
                     object:
-                      description: Affected object, in the form `Kind name`.
                       type: string
                     reason:
-                      description: Cause of the problem, as one CamelCase word.
                       type: string
                     message:
-                      description: Message from the source. Long messages are truncated.
                       type: string
                     culprit:
-                      description: Name of the Kubernetes node or the container that causes the problem, if any.
                       type: string
                     missingBytes:
-                      description: For a volume that is too full, the additional free space that is needed in bytes, if known.
                       type: integer
                     since:
-                      description: Time when the problem was first seen.
                       type: string
                       format: date-time
                   required:
@@ -3842,22 +3652,16 @@ spec:
                   type: object
                   properties:
                     node:
-                      description: Name of the node and its pod.
                       type: string
                     endpoint:
-                      description: Method and path of the request, such as `GET /node/state`.
                       type: string
                     statusCode:
-                      description: HTTP status code. Absent if the node did not respond.
                       type: integer
                     code:
-                      description: CCF's error code, such as `FrontendNotOpen`, if there is one.
                       type: string
                     message:
-                      description: CCF's message, or why the operator cannot use the response. Long messages are truncated.
                       type: string
                     since:
-                      description: Time since which the node has responded unexpectedly, on any endpoint.
                       type: string
                       format: date-time
                   required:
@@ -3869,7 +3673,6 @@ spec:
                 type: object
                 properties:
                   reason:
-                    description: The most serious deletion. It is also the reason of the Recoverable condition.
                     type: string
                     enum:
                     - NamespaceTerminating
@@ -3880,8 +3683,6 @@ spec:
                     - MachinesTerminating
                     - Other
                   objects:
-                    description: Names of the objects that are being deleted or are missing, and of the volumes that are lost
-                      with them.
                     type: array
                     items:
                       type: string
@@ -3918,8 +3719,6 @@ spec:
                 type: object
                 properties:
                   version:
-                    description: Oldest CCF version that a live node reports, such as 7.0.22. If no node reports one, the
-                      version of the image for new nodes. For the version of each node, see `nodes[].ccfVersion`.
                     type: string
                 required:
                 - version
@@ -3928,48 +3727,33 @@ spec:
                 type: object
                 properties:
                   status:
-                    description: Service status that CCF reports, such as Opening or Open.
                     type: string
                   certificate:
-                    description: Current service certificate (PEM).
                     type: string
                   publicKey:
-                    description: 'Key fingerprint of the service: the SHA-256 digest of its public key (DER), in hexadecimal.
-                      Other status fields identify a service by this value.'
                     type: string
                   firstPublicKey:
-                    description: Key fingerprint of the service that started the ledger. It stays the same across recoveries
-                      and restores. Absent before the first recovery or restore, or if it is unknown.
                     type: string
                   previousCertificate:
-                    description: Service certificate (PEM) from before the last recovery.
                     type: string
                   overlapEnded:
                     description: Internal.
                     type: boolean
                   recoveryCount:
-                    description: Number of recoveries that CCF reports for the service.
                     type: integer
                   createTxID:
-                    description: TxID at which the service was created.
                     type: string
                   openedAt:
-                    description: Time when the operator first saw the service open.
                     type: string
                     format: date-time
                   versions:
-                    description: CCF versions that have written to the ledger. Absent if no node has reported its version.
                     type: object
                     properties:
                       oldest:
-                        description: Oldest CCF version that has written to the ledger, such as 7.0.22.
                         type: string
                       newest:
-                        description: Newest CCF version that has written to the ledger. An older major version cannot recover
-                          the ledger.
                         type: string
                       running:
-                        description: Oldest CCF version among the trusted nodes that responded most recently.
                         type: string
                       runningSince:
                         description: Internal.
@@ -3979,7 +3763,6 @@ spec:
                     - oldest
                     - running
                   adoptedFrom:
-                    description: UIDs of the CCFNetworks from whose volumes or backups this service was recovered.
                     type: array
                     items:
                       type: string
@@ -3997,9 +3780,6 @@ spec:
                 type: object
                 properties:
                   verdict:
-                    description: 'Assessment of the quorum. Healthy: the service has a quorum and no node is missing. Degraded:
-                      it has a quorum, but nodes are missing. Suspected: no quorum is visible, but its loss is not proven.
-                      Lost: the loss of quorum is proven. Unknown: there is no assessment yet.'
                     type: string
                     enum:
                     - Unknown
@@ -4008,29 +3788,21 @@ spec:
                     - Suspected
                     - Lost
                   since:
-                    description: Time when the verdict last changed.
                     type: string
                     format: date-time
                   unseenSince:
-                    description: Time since which the operator has not seen a quorum.
                     type: string
                     format: date-time
                   message:
-                    description: Human-readable explanation of the verdict.
                     type: string
                   evidence:
-                    description: Observations that support the verdict, one for each node.
                     type: array
                     items:
                       type: object
                       properties:
                         node:
-                          description: Name of the node, or its CCF node ID if the name is unknown.
                           type: string
                         state:
-                          description: 'How the node takes part in the service. Silent: it does not respond. NotReported:
-                            it does not respond, and its kubelet does not report on it. Ended: it has terminated. NoRecord:
-                            the operator does not know it. Absent if a previous operator release wrote this item.'
                           type: string
                           enum: &id010
                           - Primary
@@ -4043,20 +3815,16 @@ spec:
                           - NoRecord
                           - Other
                         primary:
-                          description: CCF node ID of the primary, according to this node.
                           type: string
                         observation:
-                          description: Human-readable description of the node's state.
                           type: string
                         at:
-                          description: Time since which the node has been in this state.
                           type: string
                           format: date-time
                         detail:
-                          description: Additional information about a node that does not respond.
                           type: string
                         seen:
-                          description: 'Deprecated: use `observation`. It has the same value.'
+                          description: 'Deprecated: use `observation`.'
                           type: string
                       required:
                       - at
@@ -4066,29 +3834,21 @@ spec:
                 type: object
                 properties:
                   service:
-                    description: SHA-256 digest of the public key of the service that this information describes.
                     type: string
                   recoveryThreshold:
-                    description: Number of recovery shares that a recovery requires.
                     type: integer
                   members:
-                    description: Summary of the members of the service.
                     type: object
                     properties:
                       active:
-                        description: Number of active members. An active member has acknowledged the service's state and can
-                          propose and vote.
                         type: integer
                       total:
-                        description: Total number of members.
                         type: integer
                       notActive:
-                        description: Members that are not active yet.
                         type: array
                         items:
                           type: string
                       recovery:
-                        description: Active members that hold a recovery share.
                         type: array
                         items:
                           type: string
@@ -4096,40 +3856,29 @@ spec:
                     - active
                     - total
                   openProposals:
-                    description: Number of open proposals.
                     type: integer
                   proposals:
-                    description: Up to ten open proposals. Proposals that open the service are listed first.
                     type: array
                     items:
                       type: object
                       properties:
                         id:
-                          description: CCF proposal ID.
                           type: string
                         state:
-                          description: State of the proposal as CCF reports it, which is Open.
                           type: string
                         actions:
-                          description: What the proposal does, with one sentence for each action.
                           type: array
                           items:
                             type: string
                         opens:
-                          description: Whether the proposal opens exactly the service that the operator asks the members to
-                            open.
                           type: boolean
                         proposer:
-                          description: 'Member that submitted the proposal: its name in the spec, or otherwise its shortened
-                            member ID.'
                           type: string
                         ballots:
-                          description: Members that have voted.
                           type: array
                           items:
                             type: string
                         missing:
-                          description: Active members that have not voted.
                           type: array
                           items:
                             type: string
@@ -4139,23 +3888,17 @@ spec:
                       - proposer
                       - state
                   shares:
-                    description: Submitted recovery shares, as reported by the members' `kubectl ccf` plugins. Set only while
-                      the service waits for shares.
                     type: object
                     properties:
                       submitted:
-                        description: Number of submitted shares, according to the last report.
                         type: integer
                       threshold:
-                        description: Number of shares that the recovery requires.
                         type: integer
                       reportedBy:
-                        description: Members that have reported submitting their share.
                         type: array
                         items:
                           type: string
                       at:
-                        description: Time of the last report.
                         type: string
                         format: date-time
                 required:
@@ -4173,15 +3916,11 @@ spec:
                     description: The TxID, in the form view.seqno.
                     type: string
                   service:
-                    description: Key fingerprint of the service that committed the transaction.
                     type: string
                   seenAt:
-                    description: Time when the operator saw this TxID.
                     type: string
                     format: date-time
                   confirmedAt:
-                    description: No transaction after this TxID was committed before this time, as a primary with a quorum
-                      confirmed. It is updated only if `spec.recovery.standingApproval.outOfService` is set.
                     type: string
                     format: date-time
                 required:
@@ -4193,7 +3932,6 @@ spec:
                 type: object
                 properties:
                   seqno:
-                    description: Sequence number at which the configuration was set.
                     type: integer
                   nodes:
                     description: CCF node IDs in the configuration.
@@ -4201,17 +3939,14 @@ spec:
                     items:
                       type: string
                   pending:
-                    description: Later configurations that were not yet committed when the operator last saw them.
                     type: array
                     items:
                       type: array
                       items:
                         type: string
                   service:
-                    description: Key fingerprint of the service that the configuration belongs to.
                     type: string
                   seenAt:
-                    description: Time when the operator first saw this configuration.
                     type: string
                     format: date-time
                 required:
@@ -4253,21 +3988,16 @@ spec:
                       description: Name of the node. Its pod and its ConfigMap have the same name.
                       type: string
                     volume:
-                      description: Name of the PVC that holds the node's ledger.
                       type: string
                     generation:
-                      description: Generation of the volume that the node writes. A generation is a directory that only one
-                        node ever writes.
                       type: integer
                     command:
-                      description: CCF command that the node was started with.
                       type: string
                       enum:
                       - Start
                       - Join
                       - Recover
                     attempt:
-                      description: Number of the recovery attempt that the node was created for.
                       type: integer
                     joinTarget:
                       description: Internal.
@@ -4276,34 +4006,23 @@ spec:
                       description: Internal.
                       type: string
                     joinPort:
-                      description: Port on which this node accepts join requests and serves snapshots. It is fixed when the
-                        node is planned. Absent if a previous operator release planned the node without this port.
                       type: integer
                     dnsSuffix:
-                      description: Value of `spec.dnsSuffix` when the node was planned. If absent, the node publishes its
-                        name in cluster DNS.
                       type: string
                     awaitsDNS:
-                      description: True for a joining node until its name under `dnsSuffix` resolves. Do not trust it before
-                        then.
                       type: boolean
                     ownVM:
-                      description: True if the pod has its own VM. Any termination can then lose the node's last writes.
                       type: boolean
                     durability:
-                      description: When the node's ledger reaches the disk. Absent if nothing syncs it.
                       type: object
                       properties:
                         mode:
-                          description: Value of `spec.storage.durability` when the node was planned.
                           type: string
                           enum:
                           - Synchronous
                           - Periodic
                           - None
                         state:
-                          description: 'Pending: nothing has been reported. Working: synchronous writes were verified, or
-                            the periodic sync succeeds. Failed: the mode is not in effect.'
                           type: string
                           enum:
                           - Pending
@@ -4311,16 +4030,12 @@ spec:
                           - Failed
                           - Other
                         message:
-                          description: Why the state is Failed.
                           type: string
                         latencyMs:
-                          description: Duration of one synchronous write in milliseconds, measured before CCF started.
                           type: integer
                       required:
                       - mode
                     closedEndpoints:
-                      description: Paths that the node rejects on the client port. They are fixed when the node is planned.
-                        Absent if they are unknown, or if a previous operator release planned the node without closing any.
                       type: array
                       items:
                         type: string
@@ -4328,8 +4043,6 @@ spec:
                       description: Internal.
                       type: string
                     plannedAt:
-                      description: Time when the operator planned the node. The operator records a node before it creates
-                        the pod.
                       type: string
                       format: date-time
                     podUid:
@@ -4383,14 +4096,11 @@ spec:
                           description: Internal.
                           type: boolean
                     machine:
-                      description: The Kubernetes node that the pod was scheduled on.
                       type: object
                       properties:
                         name:
-                          description: Name of the Kubernetes node.
                           type: string
                         zone:
-                          description: Zone of the Kubernetes node. Absent if it is unknown.
                           type: string
                         uid:
                           description: Internal.
@@ -4401,19 +4111,15 @@ spec:
                       required:
                       - name
                     startedAt:
-                      description: Time when the operator first saw the `ccf` container running.
                       type: string
                       format: date-time
                     podIP:
-                      description: Last known IP address of the pod. If the pod is rejected, the operator checks this address
-                        for a running node.
                       type: string
                     nodeId:
                       description: CCF node ID, which is the SHA-256 digest of the node's public key. It is recorded when
                         the node first responds.
                       type: string
                     ccfVersion:
-                      description: CCF version that the node reports.
                       type: string
                     platform:
                       description: Platform that the node names in its attestation report. The operator does not verify the
@@ -4433,20 +4139,15 @@ spec:
                       description: Internal.
                       type: integer
                     certificateExpiresAt:
-                      description: Expiry time of the certificate that the node presents.
                       type: string
                       format: date-time
                     joinedAt:
-                      description: Time when the node was first seen to be trusted and caught up with its service.
                       type: string
                       format: date-time
                     unhealthy:
-                      description: A problem for which the operator replaces the node if it persists.
                       type: object
                       properties:
                         reason:
-                          description: 'Kind of problem. Lagging: the node is not catching up with the primary. LedgerDamaged:
-                            its ledger is corrupted. ClockSkewed: the clock of its Kubernetes node is wrong.'
                           type: string
                           enum:
                           - Lagging
@@ -4454,11 +4155,9 @@ spec:
                           - ClockSkewed
                           - Other
                         since:
-                          description: Time when the problem was first seen.
                           type: string
                           format: date-time
                         lag:
-                          description: Number of committed transactions that the node lacked at that time.
                           type: integer
                       required:
                       - reason
@@ -4468,7 +4167,6 @@ spec:
                       type: object
                       properties:
                         since:
-                          description: Time when the node stopped responding.
                           type: string
                           format: date-time
                         cause:
@@ -4483,13 +4181,10 @@ spec:
                           - TLS
                           - Protocol
                         address:
-                          description: Address (IP:port) at which the operator tries to reach the node.
                           type: string
                         words:
-                          description: Human-readable description of the connection error.
                           type: string
                         machineReady:
-                          description: Whether the Kubernetes node is Ready. Absent if the operator cannot read its state.
                           type: boolean
                       required:
                       - since
@@ -4498,9 +4193,6 @@ spec:
                       type: string
                       format: date-time
                     rolledBackSince:
-                      description: For a node that reports that it has joined, the time since which the primary has continuously
-                        had no record of it. The transaction that added the node was rolled back, and CCF does not retry the
-                        join.
                       type: string
                       format: date-time
                     state:
@@ -4521,21 +4213,16 @@ spec:
                       - Ended
                       - Rejected
                     stateSince:
-                      description: Time when the pod entered its current state.
                       type: string
                       format: date-time
                     staged:
-                      description: Progress of the init container. Set while it is running and reports progress.
                       type: object
                       properties:
                         done:
-                          description: Number of bytes read so far.
                           type: integer
                         total:
-                          description: Total number of bytes to read, as far as known.
                           type: integer
                         at:
-                          description: Time when the operator last saw progress.
                           type: string
                           format: date-time
                       required:
@@ -4546,12 +4233,8 @@ spec:
                       description: Internal.
                       type: integer
                     image:
-                      description: Image of the `ccf` container. It is fixed when the node is planned. Absent if a previous
-                        operator release planned the node.
                       type: string
                     hostData:
-                      description: SHA-256 digest of the security policy that the operator gave the node's pod. It is not
-                        read from the node's attestation report.
                       type: string
                     entrypoint:
                       description: Internal.
@@ -4568,11 +4251,8 @@ spec:
                       description: Internal.
                       type: string
                     serving:
-                      description: Whether the node serves clients, or will serve them as soon as its `backfill` is complete.
                       type: boolean
                     stop:
-                      description: Why the operator is stopping the node. Absent while the node should keep running. Stranded
-                        is the deprecated name of RolledBack.
                       type: string
                       enum:
                       - Replaced
@@ -4597,7 +4277,6 @@ spec:
                       - Other
                       - Stranded
                     fallback:
-                      description: Why the node reads or copies a whole ledger.
                       type: string
                       enum:
                       - ExclusiveVolume
@@ -4643,22 +4322,16 @@ spec:
                           description: Internal.
                           type: integer
                     backfill:
-                      description: Set while the node's volume may lack the ledger before its snapshot. Until the backfill
-                        has copied that ledger, the node receives no client traffic and its volume cannot be used for recovery.
                       type: object
                       properties:
                         read:
-                          description: How much of the earlier ledger has been received and verified.
                           type: object
                           properties:
                             done:
-                              description: Number of bytes read so far.
                               type: integer
                             total:
-                              description: Total number of bytes to read, as far as known.
                               type: integer
                             at:
-                              description: Time when the operator last saw progress.
                               type: string
                               format: date-time
                           required:
@@ -4666,28 +4339,22 @@ spec:
                           - done
                           - total
                         failures:
-                          description: Number of backfill pods that have failed.
                           type: integer
                         failedAt:
                           description: Internal.
                           type: string
                           format: date-time
                         message:
-                          description: Why the last backfill pod failed.
                           type: string
                         noRoom:
-                          description: Whether the backfill failed because the volume is full and has made no progress since.
                           type: boolean
                         missingBytes:
-                          description: Additional free space, in bytes, that the backfill needed, if known.
                           type: integer
                     writeCheck:
                       description: Whether the node's writes reach its volume. Set only if its pod has a RuntimeClass.
                       type: object
                       properties:
                         result:
-                          description: 'Found: the transaction is on the volume. Missing: it is not. Unchecked: the check
-                            could not run.'
                           type: string
                           enum:
                           - Pending
@@ -4696,17 +4363,13 @@ spec:
                           - Unchecked
                           - Other
                         at:
-                          description: Time of the result.
                           type: string
                           format: date-time
                         runtimeClass:
-                          description: RuntimeClass of the node's pod.
                           type: string
                         txId:
-                          description: Transaction to look for. The node wrote it and reported it as committed.
                           type: string
                         message:
-                          description: Why the result is Missing or Unchecked.
                           type: string
                       required:
                       - at
@@ -4716,11 +4379,9 @@ spec:
                       description: Internal.
                       type: string
                     ended:
-                      description: Proof that the node has terminated.
                       type: object
                       properties:
                         evidence:
-                          description: Kind of evidence that proves the termination.
                           type: string
                           enum:
                           - ContainerTerminated
@@ -4728,42 +4389,27 @@ spec:
                           - MachineOutOfService
                           - MachineDeleted
                         at:
-                          description: Time when the operator saw the evidence.
                           type: string
                           format: date-time
                         exitCode:
-                          description: Exit code of the `ccf` container. If `neverRan` is StageFailed, the exit code of the
-                            init container.
                           type: integer
                         reason:
-                          description: Termination reason that the kubelet reported, or the value of `neverRan`.
                           type: string
                         neverRan:
-                          description: 'Why the node never ran. StageFailed: its init container failed. NeverCreated: its
-                            pod was never created. NeverBound: its pod was deleted before it was scheduled.'
                           type: string
                           enum:
                           - StageFailed
                           - NeverCreated
                           - NeverBound
                         message:
-                          description: Last part of the container's output.
                           type: string
                         disruption:
-                          description: Why Kubernetes terminated the pod. This is the reason of the pod's `DisruptionTarget`
-                            condition, such as `EvictionByEvictionAPI` or `PreemptionByScheduler`.
                           type: string
                         diskKept:
-                          description: Whether the Kubernetes node has kept running, with the same boot ID, since the process
-                            terminated. If so, the volume has everything that the process wrote. The value is final once `durable`
-                            is true. Always false with `ownVM`.
                           type: boolean
                         durable:
-                          description: True once all writes of the process are known to survive a power failure, because they
-                            were synchronous or because a recovery candidate has synced them.
                           type: boolean
                         outOfMemory:
-                          description: Whether the container was killed because it exceeded its memory limit.
                           type: boolean
                         unseen:
                           description: Internal.
@@ -4772,28 +4418,24 @@ spec:
                       - at
                       - evidence
                     aliveEvidence:
-                      description: Evidence that the node is still running even though it was declared terminated. The operator
-                        then distrusts such a declaration about its Kubernetes node until it is withdrawn and made again,
-                        or until you abort the attempt.
                       type: string
                     released:
                       description: Internal.
                       type: boolean
                     note:
-                      description: Additional information about the node for administrators.
                       type: string
                     fit:
-                      description: 'Deprecated: use `serving`. It has the same value.'
+                      description: 'Deprecated: use `serving`.'
                       type: boolean
                     strandedSince:
-                      description: 'Deprecated: use `rolledBackSince`. It has the same value.'
+                      description: 'Deprecated: use `rolledBackSince`.'
                       type: string
                       format: date-time
                     lives:
-                      description: 'Deprecated: use `aliveEvidence`. The operator does not write it.'
+                      description: 'Deprecated: use `aliveEvidence`.'
                       type: string
                     madeOf:
-                      description: 'Deprecated: use `specDigest`. The operator does not write it.'
+                      description: 'Deprecated: use `specDigest`.'
                       type: string
                   required:
                   - command
@@ -4811,25 +4453,20 @@ spec:
                   type: object
                   properties:
                     name:
-                      description: Name of the PVC.
                       type: string
                     uid:
                       description: Internal.
                       type: string
                     lineage:
-                      description: Generations that together hold the ledger of the last open service on this volume. A generation
-                        is a directory that only one node ever writes.
                       type: array
                       items:
                         type: integer
                     service:
-                      description: Key fingerprint of the open service that the lineage last belonged to.
                       type: string
                     continuedBy:
                       description: Internal.
                       type: string
                     nextGeneration:
-                      description: Generation that the next node on this volume will write.
                       type: integer
                     doubtful:
                       description: Internal.
@@ -4837,8 +4474,6 @@ spec:
                       items:
                         type: integer
                     removed:
-                      description: Generations whose files were deleted according to `spec.storage.retention`. At most the
-                        newest 64 are listed.
                       type: array
                       items:
                         type: integer
@@ -4860,16 +4495,10 @@ spec:
                         required:
                         - generation
                     storageClass:
-                      description: StorageClass in the spec when the volume was created or discovered. Empty if the spec named
-                        none.
                       type: string
                     setAside:
-                      description: Why the operator does not assign this volume to new joining nodes. Absent if the volume
-                        can be reused.
                       type: string
                     newerLayout:
-                      description: The layout version that a node found on the volume, if the operator did not support it.
-                        The operator does not change or reuse such a volume.
                       type: integer
                     unstarted:
                       description: Internal.
@@ -4878,10 +4507,8 @@ spec:
                       description: Internal.
                       type: string
                     machine:
-                      description: Kubernetes node on which the volume was last used.
                       type: string
                     zone:
-                      description: Zone of that Kubernetes node.
                       type: string
                     leftAt:
                       description: Internal.
@@ -4892,90 +4519,62 @@ spec:
                       type: string
                       format: date-time
                     check:
-                      description: Result of the last scrub, which reads and verifies the committed ledger files.
                       type: object
                       properties:
                         at:
-                          description: Time when the scrub finished.
                           type: string
                           format: date-time
                         generation:
                           description: Internal.
                           type: integer
                         withoutNode:
-                          description: True if no node was running on the volume. The scrub then used the last generation
-                            in the volume's lineage.
                           type: boolean
                         wholeAt:
-                          description: Time of the last full scrub, which read the ledger from its first entry instead of
-                            continuing from an earlier scrub.
                           type: string
                           format: date-time
                         committed:
                           description: Internal.
                           type: string
                         upTo:
-                          description: TxID up to which the ledger was verified as intact.
                           type: string
                         earlierUpTo:
-                          description: TxID up to which an earlier scrub verified the ledger. Set only if it is later than
-                            `upTo`.
                           type: string
                         damage:
-                          description: Description of corrupted or missing data. Absent if the scrub found none.
                           type: string
                         problem:
-                          description: Why the scrub could not read the volume. Absent if it could.
                           type: string
                         failure:
-                          description: Category of `problem`. DiskError means that the disk or its file system reported an
-                            error.
                           type: string
                           enum:
                           - DiskError
                           - Other
                         interruptions:
-                          description: Number of consecutive scrubs that were interrupted. They change no earlier result.
                           type: integer
                         snapshots:
-                          description: Number of snapshots that the scrub found.
                           type: integer
                         newestSnapshot:
-                          description: Sequence number of the newest snapshot that was verified against the ledger.
                           type: integer
                         snapshotBytes:
-                          description: Size in bytes of the newest snapshot, whether or not it was verified.
                           type: integer
                         provenSnapshots:
-                          description: Sequence numbers of the newest snapshots that were verified against the ledger, at
-                            most eight.
                           type: array
                           items:
                             type: integer
                         unprovenSnapshots:
-                          description: Sequence numbers of the newest snapshots that could not be verified against the committed
-                            ledger, at most eight. They are corrupted, from a diverged ledger, or too recent.
                           type: array
                           items:
                             type: integer
                         generationsWithSnapshots:
-                          description: Earlier generations outside the current ledger that still contain snapshots. At most
-                            the oldest 64 are listed.
                           type: array
                           items:
                             type: integer
                         clockSkewSeconds:
-                          description: Clock skew of the Kubernetes node in seconds, positive if its clock was ahead. Absent
-                            if the skew was less than five minutes.
                           type: integer
                         ledgerBytes:
-                          description: Total size of the committed ledger files, in bytes.
                           type: integer
                         freeBytes:
-                          description: Free space on the volume, in bytes.
                           type: integer
                         sizeBytes:
-                          description: Size of the volume, in bytes.
                           type: integer
                         capacity:
                           description: Internal.
@@ -4987,21 +4586,17 @@ spec:
                       description: Internal.
                       type: integer
                     room:
-                      description: Disk space on the volume just before its last node started.
                       type: object
                       properties:
                         at:
-                          description: Time when the operator saw the measurement.
                           type: string
                           format: date-time
                         generation:
                           description: Internal.
                           type: integer
                         ledgerBytes:
-                          description: Size in bytes of the ledger that the node started with.
                           type: integer
                         freeBytes:
-                          description: Free space on the volume, in bytes. Absent if the file system does not report it.
                           type: integer
                         capacity:
                           description: Internal.
@@ -5011,10 +4606,8 @@ spec:
                       - generation
                       - ledgerBytes
                     note:
-                      description: Additional information about the volume for administrators.
                       type: string
                     persistentVolume:
-                      description: Name of the PersistentVolume that the PVC is or was bound to.
                       type: string
                     persistentVolumeUid:
                       description: Internal.
@@ -5030,11 +4623,8 @@ spec:
                 type: object
                 properties:
                   minimumSize:
-                    description: Smallest size to which you can lower `spec.storage.size`. It is the size of the smallest
-                      volume that a node uses.
                     type: string
                   accessMode:
-                    description: Access mode of the PVCs. Absent if they differ.
                     type: string
                 required:
                 - minimumSize
@@ -5048,16 +4638,12 @@ spec:
                   type: object
                   properties:
                     image:
-                      description: Image reference as it appears in the spec.
                       type: string
                     digest:
-                      description: Digest of the image that was probed, if known.
                       type: string
                     version:
-                      description: CCF version in the image, such as 7.0.22.
                       type: string
                     at:
-                      description: Time when the version was determined. If `version` is absent, the time when probing began.
                       type: string
                       format: date-time
                     otherDigests:
@@ -5076,9 +4662,6 @@ spec:
                       description: Internal.
                       type: string
                     problem:
-                      description: 'Why the version is unknown, or why a standby''s last probe failed. NotStarted: the probe
-                        pod does not start. NotRead: the operator could not read the pod''s output. SaysNothing: the image
-                        does not report a version.'
                       type: string
                       enum:
                       - NotStarted
@@ -5086,7 +4669,6 @@ spec:
                       - SaysNothing
                       - Other
                     detail:
-                      description: Details of the problem, as reported by the component that detected it.
                       type: string
                   required:
                   - at
@@ -5096,12 +4678,10 @@ spec:
                 type: object
                 properties:
                   names:
-                    description: Names of the PVCs.
                     type: array
                     items:
                       type: string
                   command:
-                    description: Command that deletes these PVCs. The operator never deletes them.
                     type: string
                 required:
                 - command
@@ -5112,12 +4692,10 @@ spec:
                 type: object
                 properties:
                   names:
-                    description: Names of the PVCs.
                     type: array
                     items:
                       type: string
                   command:
-                    description: Command that deletes these PVCs. The operator never deletes them.
                     type: string
                 required:
                 - command
@@ -5131,29 +4709,20 @@ spec:
                 type: object
                 properties:
                   token:
-                    description: Token that a CCFRecoveryDecision must contain to cancel this recovery. It is the token of
-                      the attempt.
                     type: string
                   attempt:
-                    description: Number of the attempt that this decision starts.
                     type: integer
                   decision:
-                    description: Name of the CCFRecoveryDecision.
                     type: string
                   at:
-                    description: Time when the recovery was requested.
                     type: string
                     format: date-time
                   reason:
-                    description: Reason that the author of the decision gave.
                     type: string
                   endingSince:
-                    description: Time when the operator began to terminate the service's nodes. You can cancel the recovery
-                      only before that.
                     type: string
                     format: date-time
                   toSite:
-                    description: Destination of a switchover.
                     type: string
                 required:
                 - at
@@ -5165,7 +4734,6 @@ spec:
                 type: object
                 properties:
                   baseService:
-                    description: Key fingerprint of the service that is being recovered.
                     type: string
                   baseCertificate:
                     description: Internal.
@@ -5174,14 +4742,10 @@ spec:
                     description: Internal.
                     type: integer
                   baseHighWaterMark:
-                    description: Highest committed TxID that the operator saw on the service that is being recovered.
                     type: string
                   baseAttempt:
-                    description: Number of the attempt that created the service that is being recovered. Set if the members
-                      may have opened that service without the operator seeing it. The service is then listed in `status.priorNetworks`.
                     type: integer
                   configuration:
-                    description: CCF node IDs in the last committed consensus configuration of the service that is being recovered.
                     type: array
                     items:
                       type: string
@@ -5196,7 +4760,6 @@ spec:
                       items:
                         type: string
                   nodeVolumes:
-                    description: PVC name for each CCF node ID in the configuration, as known when the attempt began.
                     type: object
                     additionalProperties:
                       type: string
@@ -5227,28 +4790,20 @@ spec:
                           description: Internal.
                           type: integer
                         node:
-                          description: Name of the node that runs as this candidate. Set after its volume is fenced.
                           type: string
                         createdAt:
-                          description: Time when the volume was fenced and the operator requested the candidate's pod.
                           type: string
                           format: date-time
                         startedAt:
-                          description: Time when the candidate's container started.
                           type: string
                           format: date-time
                         progress:
-                          description: Last signed sequence number that the candidate reported while it replayed the ledger.
-                            CCF 7.0.12 and later do not report it.
                           type: integer
                         progressAt:
                           description: Internal.
                           type: string
                           format: date-time
                         stage:
-                          description: 'Progress of the candidate. Fencing: its volume is not fenced yet. Refused: the API
-                            server rejects its pod. Reading: CCF is replaying the ledger. Done: the candidate has finished.
-                            The other values are those of `status.nodes[].state`.'
                           type: string
                           enum:
                           - Fencing
@@ -5263,17 +4818,13 @@ spec:
                           - Reading
                           - Done
                         read:
-                          description: Progress of the init container. Set while it reads the ledger.
                           type: object
                           properties:
                             done:
-                              description: Number of bytes read so far.
                               type: integer
                             total:
-                              description: Total number of bytes to read, as far as known.
                               type: integer
                             at:
-                              description: Time when the operator last saw progress.
                               type: string
                               format: date-time
                           required:
@@ -5299,8 +4850,6 @@ spec:
                             the TxID up to which it was verified.
                           type: string
                         detail:
-                          description: Explanation of a result other than Recovered. If there is no result yet, what blocks
-                            the candidate.
                           type: string
                         createTxID:
                           description: Internal.
@@ -5319,15 +4868,10 @@ spec:
                           description: Internal.
                           type: integer
                         aborts:
-                          description: Number of times that CCF has aborted since the volume was last found full. A ledger
-                            that passes verification counts as Damaged only after three aborts.
                           type: integer
                         outOfMemory:
-                          description: Whether the candidate's last failed node exceeded its memory limit.
                           type: boolean
                         missingBytes:
-                          description: Additional free space, in bytes, that a node needs to start on the volume. Set if the
-                            volume was too full for the last node.
                           type: integer
                         retryAt:
                           description: Internal.
@@ -5340,20 +4884,15 @@ spec:
                           description: Internal.
                           type: string
                         survey:
-                          description: What the init container found on the volume before CCF started.
                           type: object
                           properties:
                             lastSigned:
-                              description: TxID of the last signature in the ledger.
                               type: string
                             serviceKey:
-                              description: Key fingerprint of the service that wrote the ledger.
                               type: string
                             sound:
-                              description: Whether the ledger appeared to be intact.
                               type: boolean
                             problems:
-                              description: Problems that were found in the ledger.
                               type: array
                               items:
                                 type: string
@@ -5370,8 +4909,6 @@ spec:
                               items:
                                 type: integer
                             opened:
-                              description: Whether the ledger shows that its service was opened. If so, clients may have used
-                                the service.
                               type: boolean
                             openedLater:
                               description: Internal.
@@ -5384,26 +4921,18 @@ spec:
                               items:
                                 type: string
                             uncomparedBytes:
-                              description: Size in bytes of previously verified files that the init container did not check
-                                for changes. A separate pod checks them while the candidate runs, unless the candidate's `deferral`
-                                is Deferred.
                               type: integer
                             deferrable:
                               description: Internal.
                               type: boolean
                         compared:
-                          description: Progress of the pod that checks previously verified files for changes. Set while that
-                            pod runs.
                           type: object
                           properties:
                             done:
-                              description: Number of bytes read so far.
                               type: integer
                             total:
-                              description: Total number of bytes to read, as far as known.
                               type: integer
                             at:
-                              description: Time when the operator last saw progress.
                               type: string
                               format: date-time
                           required:
@@ -5415,8 +4944,6 @@ spec:
                           type: string
                           format: date-time
                         deferral:
-                          description: Deferred if older files are checked for changes after the service opens. Otherwise,
-                            the reason why they are checked first. Absent if the init container left no files to check.
                           type: string
                           enum:
                           - Deferred
@@ -5428,55 +4955,40 @@ spec:
                           - NoSecondCopy
                           - Other
                         comparesFirst:
-                          description: Whether the candidate checks all files for changes before CCF starts. Set after one
-                            of its nodes failed without that check.
                           type: boolean
                         snapshot:
-                          description: Sequence number of the snapshot that the candidate starts from. If absent, it replays
-                            the ledger from the first entry.
                           type: integer
                         failedSnapshot:
-                          description: Sequence number of a snapshot from which this candidate, or the winner of an immediately
-                            preceding attempt, failed. If set, the candidate starts without a snapshot.
                           type: integer
                         volumeSnapshot:
-                          description: The VolumeSnapshot of the candidate's volume. Set if `spec.recovery.snapshotBefore`
-                            requests one.
                           type: object
                           properties:
                             name:
-                              description: Name of the VolumeSnapshot.
                               type: string
                             requestedAt:
-                              description: Time when the volume was fenced and the VolumeSnapshot was requested.
                               type: string
                               format: date-time
                             state:
-                              description: 'State of the VolumeSnapshot. Pending: the candidate is waiting for it. Taken:
-                                it exists. Skipped: the candidate started without it.'
                               type: string
                               enum:
                               - Pending
                               - Taken
                               - Skipped
                             problem:
-                              description: Error that the API server or the storage driver reported for the VolumeSnapshot.
                               type: string
                           required:
                           - name
                           - requestedAt
                         madeOf:
-                          description: 'Deprecated: use `specDigest`. The operator does not write it.'
+                          description: 'Deprecated: use `specDigest`.'
                           type: string
                         placeholder:
                           type: boolean
-                          description: 'Deprecated: use `status.volumes`. Marks an older volume that needs no candidate. It
-                            is listed while the attempt waits for approval, so that older plugins can pin it.'
+                          description: 'Deprecated: use `status.volumes`.'
                       required:
                       - lineage
                       - volume
                   number:
-                    description: Number of the attempt.
                     type: integer
                   phase:
                     description: Current phase of the attempt.
@@ -5488,46 +5000,32 @@ spec:
                     - Joining
                     - AwaitingMembers
                   token:
-                    description: Token that a CCFRecoveryDecision about this attempt must contain. While the attempt waits
-                      for approval, the token also identifies the best candidate and the possible data loss, so it changes
-                      when they change.
                     type: string
                   reason:
-                    description: Why the attempt is waiting, as one CamelCase word. Absent if it is not waiting.
                     type: string
                   message:
-                    description: Human-readable explanation of `reason`.
                     type: string
                   evidence:
-                    description: Observations that prove the loss of quorum.
                     type: array
                     items:
                       type: object
                       properties:
                         node:
-                          description: Name of the node, or its CCF node ID if the name is unknown.
                           type: string
                         state:
-                          description: 'How the node takes part in the service. Silent: it does not respond. NotReported:
-                            it does not respond, and its kubelet does not report on it. Ended: it has terminated. NoRecord:
-                            the operator does not know it. Absent if a previous operator release wrote this item.'
                           type: string
                           enum: *id010
                         primary:
-                          description: CCF node ID of the primary, according to this node.
                           type: string
                         observation:
-                          description: Human-readable description of the node's state.
                           type: string
                         at:
-                          description: Time since which the node has been in this state.
                           type: string
                           format: date-time
                         detail:
-                          description: Additional information about a node that does not respond.
                           type: string
                         seen:
-                          description: 'Deprecated: use `observation`. It has the same value.'
+                          description: 'Deprecated: use `observation`.'
                           type: string
                       required:
                       - at
@@ -5538,12 +5036,10 @@ spec:
                     items:
                       type: string
                   approvedLoss:
-                    description: Possible data loss in the chosen ledger that an administrator has approved.
                     type: array
                     items:
                       type: string
                   forks:
-                    description: Ledgers that have diverged from the best ledger. Each item is one sentence.
                     type: array
                     items:
                       type: string
@@ -5562,50 +5058,36 @@ spec:
                     type: string
                     format: date-time
                   excluded:
-                    description: Volumes that an administrator has excluded from this attempt.
                     type: array
                     items:
                       type: string
                   pinned:
-                    description: Volume that an administrator has chosen to recover from.
                     type: string
                   approval:
-                    description: An administrator's approval. It applies only to the choice and the possible data loss that
-                      were shown at the time.
                     type: object
                     properties:
                       decision:
-                        description: Name of the CCFRecoveryDecision, or `spec.recovery.standingApproval`.
                         type: string
                       uid:
-                        description: UID of the CCFRecoveryDecision. Empty for a standing approval.
                         type: string
                       standing:
-                        description: The case of `spec.recovery.standingApproval` that applied. Absent if a CCFRecoveryDecision
-                          gave the approval.
                         type: string
                         enum: &id011
                         - AllVolumesVerified
                         - OutOfService
                         - Other
                       token:
-                        description: Token that the approval was given for.
                         type: string
                       at:
-                        description: Time when the operator saw the decision, or applied the standing approval.
                         type: string
                         format: date-time
                       reason:
-                        description: Reason that the author of the decision gave, or why the standing approval applied.
                         type: string
                       volume:
-                        description: Volume that held the best ledger at the time of the approval.
                         type: string
                       txID:
-                        description: Last TxID of the ledger on that volume.
                         type: string
                       possibleLoss:
-                        description: The possible data loss that the status showed at the time of the approval.
                         type: array
                         items:
                           type: string
@@ -5615,33 +5097,23 @@ spec:
                     - token
                     - uid
                   start:
-                    description: The decision with which an administrator started this attempt, if any.
                     type: object
                     properties:
                       token:
-                        description: Token that a CCFRecoveryDecision must contain to cancel this recovery. It is the token
-                          of the attempt.
                         type: string
                       attempt:
-                        description: Number of the attempt that this decision starts.
                         type: integer
                       decision:
-                        description: Name of the CCFRecoveryDecision.
                         type: string
                       at:
-                        description: Time when the recovery was requested.
                         type: string
                         format: date-time
                       reason:
-                        description: Reason that the author of the decision gave.
                         type: string
                       endingSince:
-                        description: Time when the operator began to terminate the service's nodes. You can cancel the recovery
-                          only before that.
                         type: string
                         format: date-time
                       toSite:
-                        description: Destination of a switchover.
                         type: string
                     required:
                     - at
@@ -5686,36 +5158,27 @@ spec:
                     required:
                     - since
                   winner:
-                    description: The candidate that the operator chose to recover the service from.
                     type: object
                     properties:
                       node:
-                        description: Name of the winner's node.
                         type: string
                       volume:
-                        description: Name of the winner's PVC.
                         type: string
                       txID:
-                        description: TxID up to which the ledger was recovered.
                         type: string
                       createTxID:
-                        description: TxID at which the winner created the new service.
                         type: string
                       recoveryCount:
-                        description: Number of recoveries that CCF reports for the new service.
                         type: integer
                       serviceCertificate:
-                        description: Certificate (PEM) of the new service.
                         type: string
                       publicKey:
-                        description: SHA-256 digest of the new service's public key.
                         type: string
                       chosenAt:
-                        description: Time when the operator chose the winner.
                         type: string
                         format: date-time
                       approvedLoss:
-                        description: 'Deprecated: use `status.attempt.approvedLoss`. It has the same value.'
+                        description: 'Deprecated: use `status.attempt.approvedLoss`.'
                         x-kubernetes-preserve-unknown-fields: true
                     required:
                     - chosenAt
@@ -5769,56 +5232,45 @@ spec:
                     description: Internal.
                     type: string
                   timeline:
-                    description: Time at which each step of the attempt was completed.
                     type: object
                     properties:
                       suspectedAt:
-                        description: Time when the operator stopped seeing a quorum.
                         type: string
                         format: date-time
                       provenAt:
-                        description: Time when the loss of quorum was proven.
                         type: string
                         format: date-time
                       fencedAt:
-                        description: Time when every candidate's volume was either fenced or abandoned.
                         type: string
                         format: date-time
                       recoveredAt:
-                        description: Time when every candidate that the operator waited for had a result.
                         type: string
                         format: date-time
                       chosenAt:
-                        description: Time when the winner was recorded.
                         type: string
                         format: date-time
                       losersGoneAt:
-                        description: Time when all other candidates were proven to have terminated.
                         type: string
                         format: date-time
                       joinedAt:
-                        description: Time when the joining nodes had caught up with the winner.
                         type: string
                         format: date-time
                       acceptedAt:
-                        description: Time when the members accepted the new service.
                         type: string
                         format: date-time
                       openAt:
-                        description: Time when the service was open on a quorum of nodes.
                         type: string
                         format: date-time
                   unsettled:
-                    description: 'Deprecated: use `baseAttempt`. It has the same value.'
+                    description: 'Deprecated: use `baseAttempt`.'
                     type: integer
                   membersOf:
-                    description: 'Deprecated: use `nodeVolumes`. It has the same value.'
+                    description: 'Deprecated: use `nodeVolumes`.'
                     type: object
                     additionalProperties:
                       type: string
                   givenUp:
-                    description: 'Deprecated: use `approvedLoss`. It has the same value after an administrator has chosen
-                      between two services, and is empty otherwise.'
+                    description: 'Deprecated: use `approvedLoss`.'
                     type: array
                     items:
                       type: string
@@ -5837,24 +5289,17 @@ spec:
                   type: object
                   properties:
                     opening:
-                      description: 'How likely it is that the members opened this network. Possible: they were asked to open
-                        it, or had time to, so it is recovered next. Doubtful: they were not asked, so it is recovered only
-                        if a volume shows that they opened it anyway.'
                       type: string
                       enum:
                       - Possible
                       - Doubtful
                     attempt:
-                      description: Number of the attempt that created this network.
                       type: integer
                     publicKey:
-                      description: SHA-256 digest of the public key of this network's service.
                       type: string
                     certificate:
-                      description: Service certificate (PEM) of this network.
                       type: string
                     recoveryCount:
-                      description: Number of recoveries that CCF reported for this network.
                       type: integer
                     configuration:
                       description: Internal.
@@ -5895,7 +5340,6 @@ spec:
                         items:
                           type: integer
                     nodeVolumes:
-                      description: PVC name for each CCF node ID of this network.
                       type: object
                       additionalProperties:
                         type: string
@@ -5903,7 +5347,7 @@ spec:
                       description: Internal.
                       type: string
                     membersOf:
-                      description: 'Deprecated: use `nodeVolumes`. The operator does not write it.'
+                      description: 'Deprecated: use `nodeVolumes`.'
                       type: object
                       additionalProperties:
                         type: string
@@ -5920,24 +5364,17 @@ spec:
                 type: object
                 properties:
                   count:
-                    description: Number of consecutive join failures.
                     type: integer
                   lastAt:
-                    description: Time when the operator saw the last failure.
                     type: string
                     format: date-time
                   message:
-                    description: Human-readable description of the last failure.
                     type: string
                   node:
-                    description: Name of the node that failed last.
                     type: string
                   said:
-                    description: Last log output of CCF, if the node exited with an error.
                     type: string
                   refused:
-                    description: Part of the node's attestation that the members have not allowed, if that caused the failure.
-                      Other usually means the host data.
                     type: string
                     enum:
                     - UvmEndorsement
@@ -5945,41 +5382,31 @@ spec:
                     - Tcb
                     - Other
                   attested:
-                    description: Code identity of the last node whose code the members have not allowed. It comes from the
-                      node's log and is not verified.
                     type: object
                     properties:
                       hostData:
-                        description: Host data of the node, in hexadecimal.
                         type: string
                       snpMeasurement:
-                        description: Measurement of the node, in hexadecimal. Set only on SEV-SNP.
                         type: string
                       snpCpuid:
-                        description: CPU model on SEV-SNP, in hexadecimal.
                         type: string
                       snpTcb:
-                        description: Firmware versions on SEV-SNP, in hexadecimal.
                         type: string
                     required:
                     - hostData
                   outOfMemory:
-                    description: Whether the node that failed last exceeded its memory limit.
                     type: boolean
                   fullVolume:
-                    description: Name of the PVC that had too little free space, if that caused the failure.
                     type: string
                   missingBytes:
-                    description: Additional free space that the node needed, in bytes, if known.
                     type: integer
                   noSnapshot:
-                    description: Whether the node failed because it required a snapshot and could not get one.
                     type: boolean
                   specDigest:
                     description: Internal.
                     type: string
                   madeOf:
-                    description: 'Deprecated: use `specDigest`. The operator does not write it.'
+                    description: 'Deprecated: use `specDigest`.'
                     type: string
                 required:
                 - count
@@ -5989,19 +5416,15 @@ spec:
                 type: object
                 properties:
                   from:
-                    description: Revision of the nodes that the rollout replaces.
                     type: object
                     properties:
                       image:
-                        description: Image of the `ccf` container.
                         type: string
                       command:
-                        description: Command of the `ccf` container, without the arguments that the operator adds.
                         type: array
                         items:
                           type: string
                       hostData:
-                        description: Digest of the security policy, if there is one.
                         type: string
                       digest:
                         description: Internal.
@@ -6009,19 +5432,15 @@ spec:
                     required:
                     - image
                   to:
-                    description: Revision that the spec requests.
                     type: object
                     properties:
                       image:
-                        description: Image of the `ccf` container.
                         type: string
                       command:
-                        description: Command of the `ccf` container, without the arguments that the operator adds.
                         type: array
                         items:
                           type: string
                       hostData:
-                        description: Digest of the security policy, if there is one.
                         type: string
                       digest:
                         description: Internal.
@@ -6029,21 +5448,14 @@ spec:
                     required:
                     - image
                   fromStorageClass:
-                    description: StorageClass of the old nodes' volumes. Set if the spec requests a different class.
                     type: string
                   generation:
-                    description: Value of `metadata.generation` when the rollout began.
                     type: integer
                   total:
-                    description: Desired number of nodes.
                     type: integer
                   done:
-                    description: Number of nodes that are already replaced or need no replacement.
                     type: integer
                   phase:
-                    description: 'Current phase of the rollout. ReplacingNode: governance must trust the new node and remove
-                      an old one. Waiting: a missing node or a recovery takes priority. Paused: the spec pauses the rollout.
-                      Stopped: the new nodes fail, and you must act.'
                     type: string
                     enum:
                     - StartingNode
@@ -6055,50 +5467,36 @@ spec:
                     - Stopped
                     - Complete
                   paused:
-                    description: Whether the rollout makes no progress until an administrator acts.
                     type: boolean
                   message:
-                    description: Human-readable description of what the rollout is doing or waiting for.
                     type: string
                   rollback:
-                    description: Whether the rollout is returning to the previous revision.
                     type: boolean
                   drainedMachines:
-                    description: Kubernetes nodes that are being drained, or were drained last. The rollout replaces the CCF
-                      nodes on them even if they match the spec.
                     type: array
                     items:
                       type: string
                   unhealthyNodes:
-                    description: Nodes that the rollout replaces because they are unhealthy.
                     type: array
                     items:
                       type: string
                   startedAt:
-                    description: Time when the rollout began or was resumed.
                     type: string
                     format: date-time
                   remove:
-                    description: CCF node IDs of the old nodes that the members should remove now. If a new node is waiting
-                      to be trusted, `kubectl ccf trust` proposes both changes together.
                     type: array
                     items:
                       type: string
                   waiting:
-                    description: CCF node IDs of new nodes that the members should not trust yet, because other nodes come
-                      first.
                     type: array
                     items:
                       type: string
                   failure:
-                    description: Why the rollout stopped automatically.
                     type: object
                     properties:
                       node:
-                        description: Name of the new node that failed last, if a node failure stopped the rollout.
                         type: string
                       message:
-                        description: Human-readable description of the failure.
                         type: string
                       revision:
                         description: Internal.
@@ -6123,30 +5521,22 @@ spec:
                 type: object
                 properties:
                   survivesHostLoss:
-                    description: Whether a quorum remains if any one Kubernetes node is lost. Absent if unknown.
                     type: boolean
                   survivesZoneLoss:
-                    description: Whether a quorum remains if any one zone is lost. Absent if unknown.
                     type: boolean
                   rebalancesByDefault:
-                    description: Whether the operator rebalances automatically if `spec.rollout.rebalance` is absent. It is
-                      false for a network that an operator release without rebalancing created.
                     type: boolean
                   move:
-                    description: The move that is in progress.
                     type: object
                     properties:
                       node:
-                        description: Name of the node to replace.
                         type: string
                       domain:
-                        description: Kind of failure domain that the node must leave.
                         type: string
                         enum:
                         - Host
                         - Zone
                       startedAt:
-                        description: Time when the move began.
                         type: string
                         format: date-time
                     required:
@@ -6154,18 +5544,14 @@ spec:
                     - node
                     - startedAt
                   failure:
-                    description: Why rebalancing has stopped.
                     type: object
                     properties:
                       count:
-                        description: Number of abandoned moves.
                         type: integer
                       at:
-                        description: Time when the last move was abandoned.
                         type: string
                         format: date-time
                       message:
-                        description: Why the last move was abandoned.
                         type: string
                       circumstances:
                         description: Internal.
@@ -6179,7 +5565,6 @@ spec:
                     description: Internal.
                     type: string
                   requestPending:
-                    description: Whether a requested rebalance has not finished yet.
                     type: boolean
               hostData:
                 description: SHA-256 digest of the security policy that the spec requests. The members must allow this host
@@ -6190,15 +5575,12 @@ spec:
                 type: object
                 properties:
                   image:
-                    description: Image of the `ccf` container.
                     type: string
                   command:
-                    description: Command of the `ccf` container, without the arguments that the operator adds.
                     type: array
                     items:
                       type: string
                   hostData:
-                    description: Digest of the security policy, if there is one.
                     type: string
                   digest:
                     description: Internal.
@@ -6215,33 +5597,26 @@ spec:
                 type: object
                 properties:
                   image:
-                    description: Image of the `ccf` container.
                     type: string
                   command:
-                    description: Command of the `ccf` container, without the arguments that the operator adds.
                     type: array
                     items:
                       type: string
                   hostData:
-                    description: Digest of the security policy, if there is one.
                     type: string
                   settings:
                     description: Internal.
                     type: string
                   insteadOf:
-                    description: The image and the command in the spec.
                     type: object
                     properties:
                       image:
-                        description: Image of the `ccf` container.
                         type: string
                       command:
-                        description: Command of the `ccf` container, without the arguments that the operator adds.
                         type: array
                         items:
                           type: string
                       hostData:
-                        description: Digest of the security policy, if there is one.
                         type: string
                       digest:
                         description: Internal.
@@ -6249,9 +5624,6 @@ spec:
                     required:
                     - image
                   reason:
-                    description: 'Why the spec''s image is not used. NotTried: no node with that image has joined yet. Refused:
-                      its CCF version is unknown, is incompatible with the ledger, or does not support the spec''s settings.
-                      Failed: its nodes do not start, or exit with an error.'
                     type: string
                     enum:
                     - NotTried
@@ -6259,12 +5631,8 @@ spec:
                     - Failed
                     - Other
                   message:
-                    description: Human-readable explanation of `reason`.
                     type: string
                   failure:
-                    description: 'Why nodes with the fallback image also fail. ImageUnavailable: the image cannot be pulled.
-                      GivesUp: its nodes exit with an error. The operator then tries the spec''s image, unless `reason` is
-                      Refused or Failed.'
                     type: string
                     enum:
                     - ImageUnavailable
@@ -6280,20 +5648,15 @@ spec:
                 type: object
                 properties:
                   token:
-                    description: Token that a CCFRecoveryDecision must contain to resume recovery.
                     type: string
                   attempt:
-                    description: Number of the aborted attempt.
                     type: integer
                   decision:
-                    description: Name of the CCFRecoveryDecision that aborted the attempt.
                     type: string
                   at:
-                    description: Time when the attempt was aborted.
                     type: string
                     format: date-time
                   reason:
-                    description: Reason that the author of the decision gave.
                     type: string
                 required:
                 - at
@@ -6306,7 +5669,6 @@ spec:
                 type: object
                 properties:
                   since:
-                    description: Time when the operator detected that the status is outdated.
                     type: string
                     format: date-time
                   evidence:
@@ -6316,10 +5678,8 @@ spec:
                       type: object
                       properties:
                         where:
-                          description: Where the operator found the newer information.
                           type: string
                         what:
-                          description: What the operator found.
                           type: string
                       required:
                       - what
@@ -6355,54 +5715,40 @@ spec:
                       type: object
                       properties:
                         name:
-                          description: Name of the PVC.
                           type: string
                         uid:
-                          description: UID of the PVC.
                           type: string
                         service:
-                          description: Key fingerprint of the service whose ledger is on the volume, if known.
                           type: string
                         recoveryCount:
-                          description: Number of recoveries that CCF recorded for that service.
                           type: integer
                         backup:
                           description: The backup that the volume holds, if the volume was restored.
                           type: object
                           properties:
                             name:
-                              description: Name of the backup or the VolumeSnapshot, or `archive/`.
                               type: string
                             createdAt:
-                              description: Time when the backup was created.
                               type: string
                               format: date-time
                             txID:
-                              description: TxID of the last transaction in the backup.
                               type: string
                             warning:
-                              description: Why this may be the wrong backup.
                               type: string
                         shows:
                           description: Human-readable summary of what is known about the volume.
                           type: string
                         readingSince:
-                          description: Time when the operator requested a scan of the volume. Absent while pods may still
-                            write to the volume, and after the scan.
                           type: string
                           format: date-time
                         read:
-                          description: Progress of the pod that scans the volume.
                           type: object
                           properties:
                             done:
-                              description: Number of bytes read so far.
                               type: integer
                             total:
-                              description: Total number of bytes to read, as far as known.
                               type: integer
                             at:
-                              description: Time when the operator last saw progress.
                               type: string
                               format: date-time
                           required:
@@ -6410,7 +5756,6 @@ spec:
                           - done
                           - total
                         beingRead:
-                          description: Whether a decision must wait until the volume has been scanned.
                           type: boolean
                       required:
                       - name
@@ -6434,10 +5779,8 @@ spec:
                 type: object
                 properties:
                   decision:
-                    description: Name of the CCFRecoveryDecision.
                     type: string
                   at:
-                    description: Time of the adoption.
                     type: string
                     format: date-time
                   networkUids:
@@ -6446,35 +5789,27 @@ spec:
                     items:
                       type: string
                   nodeVolumes:
-                    description: PVC name for each CCF node ID of the adopted network.
                     type: object
                     additionalProperties:
                       type: string
                   backups:
-                    description: The backup on each adopted volume that was restored, by PVC name.
                     type: object
                     additionalProperties:
                       type: object
                       properties:
                         name:
-                          description: Name of the backup or the VolumeSnapshot, or `archive/`.
                           type: string
                         createdAt:
-                          description: Time when the backup was created.
                           type: string
                           format: date-time
                         txID:
-                          description: TxID of the last transaction in the backup.
                           type: string
                         warning:
-                          description: Why this may be the wrong backup.
                           type: string
                   restoreDigest:
                     description: Internal.
                     type: string
                   possibleLoss:
-                    description: Services that were opened after the adopted one and whose ledgers are not on any volume.
-                      Each item is one sentence.
                     type: array
                     items:
                       type: string
@@ -6493,12 +5828,12 @@ spec:
                       - WritesMissing
                       - Other
                   membersOf:
-                    description: 'Deprecated: use `nodeVolumes`. It has the same value.'
+                    description: 'Deprecated: use `nodeVolumes`.'
                     type: object
                     additionalProperties:
                       type: string
                   mayBeMissing:
-                    description: 'Deprecated: use `possibleLoss`. The operator does not write it.'
+                    description: 'Deprecated: use `possibleLoss`.'
                     type: array
                     items:
                       type: string
@@ -6510,8 +5845,6 @@ spec:
                 type: object
                 properties:
                   role:
-                    description: 'Active: this site writes the archive. Standby: it follows the archive. Promoting: it is
-                      taking over. Superseded: another site has taken over.'
                     type: string
                     enum:
                     - Active
@@ -6519,7 +5852,6 @@ spec:
                     - Promoting
                     - Superseded
                   site:
-                    description: Name of this site.
                     type: string
                   activeSite:
                     description: Name of the site that owns the archive.
@@ -6531,7 +5863,6 @@ spec:
                     description: Internal.
                     type: integer
                   activeSiteRecovering:
-                    description: Whether that site has begun a recovery and archived nothing since.
                     type: boolean
                   absence:
                     description: Internal.
@@ -6552,10 +5883,8 @@ spec:
                     description: Token for a Failover decision, if one is possible.
                     type: string
                   abortToken:
-                    description: Token for an Abort decision that cancels a failover.
                     type: string
                   possibleLoss:
-                    description: What a failover may lose.
                     type: array
                     items:
                       type: string
@@ -6563,14 +5892,11 @@ spec:
                     description: Last transaction that the latest failover or switchover kept.
                     type: string
                   promotion:
-                    description: The takeover that is in progress.
                     type: object
                     properties:
                       decision:
-                        description: Name of the Failover decision. Absent in a switchover.
                         type: string
                       fromSite:
-                        description: Site that owned the archive.
                         type: string
                       fencedEpoch:
                         description: Internal.
@@ -6580,20 +5906,17 @@ spec:
                         type: string
                         format: date-time
                       abortedBy:
-                        description: Name of an Abort decision that is being checked.
                         type: string
                       service:
                         description: Internal.
                         type: string
                       claimedAt:
-                        description: Time when a standby's claim succeeded.
                         type: string
                         format: date-time
                       problem:
                         description: Internal.
                         type: string
                       lossless:
-                        description: Whether a handover proves that nothing is lost.
                         type: boolean
                   memory:
                     description: Internal.
@@ -6664,17 +5987,12 @@ spec:
                   type: object
                   properties:
                     schedule:
-                      description: CCFBackupSchedule whose destination is searched.
                       type: string
                     archive:
-                      description: CCFArchive whose destination is searched. Both are absent for `spec.restore.source`.
                       type: string
                     pod:
-                      description: Name of the pod that searches. It changes with the location.
                       type: string
                     result:
-                      description: Pending, Empty, Found (backups of another network), Own (backups of this network) or Failed.
-                        The operator retries a failed search.
                       type: string
                       enum:
                       - Pending
@@ -6684,10 +6002,8 @@ spec:
                       - Failed
                       - Other
                     message:
-                      description: Human-readable description of the result.
                       type: string
                     since:
-                      description: Time when the result last changed.
                       type: string
                       format: date-time
                   required:
@@ -6698,7 +6014,6 @@ spec:
                 type: object
                 properties:
                   result:
-                    description: Running, Recovered or Failed. Recovered and Failed are final.
                     type: string
                     enum:
                     - Running
@@ -6706,27 +6021,20 @@ spec:
                     - Failed
                     - Other
                   txID:
-                    description: TxID up to which CCF recovered the public ledger.
                     type: string
                   backup:
-                    description: The backup that was restored.
                     type: object
                     properties:
                       name:
-                        description: Name of the backup or the VolumeSnapshot, or `archive/`.
                         type: string
                       createdAt:
-                        description: Time when the backup was created.
                         type: string
                         format: date-time
                       txID:
-                        description: TxID of the last transaction in the backup.
                         type: string
                       warning:
-                        description: Why this may be the wrong backup.
                         type: string
                   message:
-                    description: Human-readable cause of a failure.
                     type: string
                   state:
                     description: Internal.
@@ -6739,51 +6047,41 @@ spec:
                 type: object
                 properties:
                   memberId:
-                    description: CCF member ID, which is the SHA-256 digest of the certificate in the Secret.
                     type: string
                   usable:
-                    description: Whether the operator can submit the necessary proposals, so that no other member has to.
                     type: boolean
                   proposal:
-                    description: The proposal to trust or remove nodes that is waiting for the members' votes.
                     type: object
                     properties:
                       id:
-                        description: CCF proposal ID.
                         type: string
                       what:
-                        description: What the proposal does, with one sentence for each action.
                         type: array
                         items:
                           type: string
                       ballots:
-                        description: Number of members that have voted.
                         type: integer
                     required:
                     - ballots
                     - id
                     - what
                   lastSigned:
-                    description: The last governance message that the operator signed.
                     type: object
                     properties:
                       token:
                         description: Internal.
                         type: string
                       what:
-                        description: What the message does. Each item is one sentence.
                         type: array
                         items:
                           type: string
                       at:
-                        description: Time when the message was last signed.
                         type: string
                         format: date-time
                       tries:
                         description: Internal.
                         type: integer
                       refusal:
-                        description: Error with which CCF rejected the message.
                         type: string
                     required:
                     - at
@@ -6824,34 +6122,25 @@ spec:
                   type: object
                   properties:
                     name:
-                      description: Name of the CCFRecoveryDecision.
                       type: string
                     uid:
-                      description: UID of the CCFRecoveryDecision.
                       type: string
                     action:
-                      description: Action that the decision requested.
                       type: string
                     volume:
-                      description: Name of the PVC that the decision applies to, if any.
                       type: string
                     manager:
-                      description: Field manager that created the decision, such as kubectl-create.
                       type: string
                     reason:
-                      description: Reason that the author of the decision gave.
                       type: string
                     state:
-                      description: Whether the operator applied or refused the decision.
                       type: string
                       enum:
                       - Applied
                       - Refused
                     message:
-                      description: What the operator did, or why it refused the decision.
                       type: string
                     at:
-                      description: Time when the operator processed the decision.
                       type: string
                       format: date-time
                   required:
@@ -6867,67 +6156,47 @@ spec:
                   type: object
                   properties:
                     number:
-                      description: Number of the attempt.
                       type: integer
                     result:
-                      description: 'Outcome of the attempt. Succeeded: the service was recovered. Abandoned: the attempt was
-                        cancelled. Superseded: the attempt could not succeed, and another one followed.'
                       type: string
                       enum:
                       - Succeeded
                       - Abandoned
                       - Superseded
                     message:
-                      description: Human-readable explanation of the result.
                       type: string
                     winnerVolume:
-                      description: Name of the winner's PVC.
                       type: string
                     txID:
-                      description: TxID up to which the ledger was recovered.
                       type: string
                     failedSnapshot:
-                      description: Sequence number of the snapshot that the winner started from. Set if the winner then exited
-                        with an error, or if the joining nodes could not get a snapshot.
                       type: integer
                     candidates:
-                      description: Result and TxID of each candidate, by PVC name.
                       type: object
                       additionalProperties:
                         type: string
                     approval:
-                      description: An administrator's approval of the possible data loss, if any.
                       type: object
                       properties:
                         decision:
-                          description: Name of the CCFRecoveryDecision, or `spec.recovery.standingApproval`.
                           type: string
                         uid:
-                          description: UID of the CCFRecoveryDecision. Empty for a standing approval.
                           type: string
                         standing:
-                          description: The case of `spec.recovery.standingApproval` that applied. Absent if a CCFRecoveryDecision
-                            gave the approval.
                           type: string
                           enum: *id011
                         token:
-                          description: Token that the approval was given for.
                           type: string
                         at:
-                          description: Time when the operator saw the decision, or applied the standing approval.
                           type: string
                           format: date-time
                         reason:
-                          description: Reason that the author of the decision gave, or why the standing approval applied.
                           type: string
                         volume:
-                          description: Volume that held the best ledger at the time of the approval.
                           type: string
                         txID:
-                          description: Last TxID of the ledger on that volume.
                           type: string
                         possibleLoss:
-                          description: The possible data loss that the status showed at the time of the approval.
                           type: array
                           items:
                             type: string
@@ -6937,33 +6206,23 @@ spec:
                       - token
                       - uid
                     start:
-                      description: The decision with which an administrator started the attempt, if any.
                       type: object
                       properties:
                         token:
-                          description: Token that a CCFRecoveryDecision must contain to cancel this recovery. It is the token
-                            of the attempt.
                           type: string
                         attempt:
-                          description: Number of the attempt that this decision starts.
                           type: integer
                         decision:
-                          description: Name of the CCFRecoveryDecision.
                           type: string
                         at:
-                          description: Time when the recovery was requested.
                           type: string
                           format: date-time
                         reason:
-                          description: Reason that the author of the decision gave.
                           type: string
                         endingSince:
-                          description: Time when the operator began to terminate the service's nodes. You can cancel the recovery
-                            only before that.
                           type: string
                           format: date-time
                         toSite:
-                          description: Destination of a switchover.
                           type: string
                       required:
                       - at
@@ -6971,47 +6230,36 @@ spec:
                       - decision
                       - token
                     timeline:
-                      description: Time at which each step of the attempt was completed.
                       type: object
                       properties:
                         suspectedAt:
-                          description: Time when the operator stopped seeing a quorum.
                           type: string
                           format: date-time
                         provenAt:
-                          description: Time when the loss of quorum was proven.
                           type: string
                           format: date-time
                         fencedAt:
-                          description: Time when every candidate's volume was either fenced or abandoned.
                           type: string
                           format: date-time
                         recoveredAt:
-                          description: Time when every candidate that the operator waited for had a result.
                           type: string
                           format: date-time
                         chosenAt:
-                          description: Time when the winner was recorded.
                           type: string
                           format: date-time
                         losersGoneAt:
-                          description: Time when all other candidates were proven to have terminated.
                           type: string
                           format: date-time
                         joinedAt:
-                          description: Time when the joining nodes had caught up with the winner.
                           type: string
                           format: date-time
                         acceptedAt:
-                          description: Time when the members accepted the new service.
                           type: string
                           format: date-time
                         openAt:
-                          description: Time when the service was open on a quorum of nodes.
                           type: string
                           format: date-time
                     endedAt:
-                      description: Time when the attempt finished.
                       type: string
                       format: date-time
                   required:
@@ -7046,64 +6294,45 @@ spec:
                 type: object
                 properties:
                   token:
-                    description: Token that a CCFRecoveryDecision about these volumes must contain. Absent while a volume
-                      is being scanned, or while a pod may still write to one.
                     type: string
                   volumes:
-                    description: The orphaned volumes.
                     type: array
                     items:
                       type: object
                       properties:
                         name:
-                          description: Name of the PVC.
                           type: string
                         uid:
-                          description: UID of the PVC.
                           type: string
                         service:
-                          description: Key fingerprint of the service whose ledger is on the volume, if known.
                           type: string
                         recoveryCount:
-                          description: Number of recoveries that CCF recorded for that service.
                           type: integer
                         backup:
-                          description: The backup that the volume holds, if the volume was restored.
                           type: object
                           properties:
                             name:
-                              description: Name of the backup or the VolumeSnapshot, or `archive/`.
                               type: string
                             createdAt:
-                              description: Time when the backup was created.
                               type: string
                               format: date-time
                             txID:
-                              description: TxID of the last transaction in the backup.
                               type: string
                             warning:
-                              description: Why this may be the wrong backup.
                               type: string
                         shows:
-                          description: Human-readable summary of what is known about the volume.
                           type: string
                         readingSince:
-                          description: Time when the operator requested a scan of the volume. Absent while pods may still
-                            write to the volume, and after the scan.
                           type: string
                           format: date-time
                         read:
-                          description: Progress of the pod that scans the volume.
                           type: object
                           properties:
                             done:
-                              description: Number of bytes read so far.
                               type: integer
                             total:
-                              description: Total number of bytes to read, as far as known.
                               type: integer
                             at:
-                              description: Time when the operator last saw progress.
                               type: string
                               format: date-time
                           required:
@@ -7111,14 +6340,11 @@ spec:
                           - done
                           - total
                         beingRead:
-                          description: Whether a decision must wait until the volume has been scanned.
                           type: boolean
                       required:
                       - name
                       - uid
                   toChooseFrom:
-                    description: If the volumes belong to several services, one volume of each service. An Adopt decision
-                      must then name one of them. Otherwise, this list is empty.
                     type: array
                     items:
                       type: string

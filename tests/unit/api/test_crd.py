@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
@@ -171,3 +172,53 @@ def test_each_crd_fits_in_the_annotation_that_kubectl_apply_writes(file):
     """kubectl writes each of `<>&` as six bytes. The margin is for the metadata that other tools add."""
     text = json.dumps(yaml.safe_load(file.read_text()), separators=(",", ":"))
     assert len(text) + 5 * sum(map(text.count, "<>&")) < 0.95 * 256 * 1024
+
+
+@pytest.fixture(scope="module")
+def installed() -> dict[str, dict[str, Any]]:
+    """The fields of the CCFNetwork CRD that users install, by path."""
+    definition = yaml.safe_load((REPOSITORY / "crds/ccf.dev_ccfnetworks.yaml").read_text())
+    return dict(_fields(_schema(lambda: definition)))
+
+
+def _validation(field: dict[str, Any]) -> dict[str, Any]:
+    """Return a field's own keywords, including those that the API server assumes."""
+    assumed = {"array": {"x-kubernetes-list-type": "atomic"}, "integer": {"format": "int64"}}
+    ignored = ("description", "properties", "items", "additionalProperties")
+    return assumed.get(field.get("type"), {}) | {key: value for key, value in field.items() if key not in ignored}
+
+
+def test_shortened_crd_validates_like_the_models(installed):
+    expected = {path: _validation(field) for path, field in _fields(_schema())}
+    assert {path: _validation(field) for path, field in installed.items()} == expected
+
+
+@pytest.mark.parametrize("warning", ["Internal", "Deprecated", "Not allowed"])
+def test_shortened_crd_still_warns_against_using_a_field(installed, warning):
+    fields = {path: field for path, field in _fields(_schema()) if not path.endswith("[]")}
+    marked = [path for path, field in fields.items() if field.get("description", "").startswith(warning)]
+    assert marked
+    assert [path for path in marked if not installed[path].get("description", "").startswith(warning)] == []
+
+
+def _status_paths_in(paragraph: str) -> Iterator[str]:
+    """Yield each status path and its parents. A name in backticks or a JSONPath range can be below any of them."""
+    names = re.findall(r"(?:`|\{\.)(\w+)[`}]", paragraph)
+    for path in re.findall(r"\bstatus(?:\.\w+)+", re.sub(r"\[[*\d]*\]|\[\?.*?\]", "", paragraph)):
+        while "." in path:
+            yield f".{path}"
+            yield from (f".{path}.{name}" for name in names)
+            path = path.rpartition(".")[0]
+
+
+def test_status_fields_that_the_runbooks_name_keep_their_descriptions(installed):
+    text = "\n\n".join(page.read_text() for page in (REPOSITORY / "docs/runbooks").glob("*.md"))
+    named = {path for paragraph in text.split("\n\n") for path in _status_paths_in(paragraph)}
+    expected = {
+        path: field["description"]
+        for path, field in _fields(_schema())
+        if path.replace("[]", "") in named and not path.endswith("[]")
+    }
+    assert {".status.nodes[].silence", ".status.nodes[].nodeId", ".status.attempt.candidates[].txID"} <= expected.keys()
+    shortened = [path for path, description in expected.items() if installed[path].get("description") != description]
+    assert shortened == [], "add them to _NAMED_IN_RUNBOOKS in hack/crds.py, and run: make crd"

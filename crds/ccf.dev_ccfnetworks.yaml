@@ -2594,7 +2594,8 @@ spec:
                     maximum: 1000000
                     format: int32
                   retryInterval:
-                    description: Time between attempts. CCF's default is 100ms.
+                    description: Time between attempts. A node logs each attempt while it waits for the members, so the operator
+                      uses 1s instead of CCF's default of 100ms.
                     type: string
                     maxLength: 32
                     x-kubernetes-validations:

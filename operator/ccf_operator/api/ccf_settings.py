@@ -239,7 +239,11 @@ class IdentityHistoryFetch(ApiModel):
     max_attempts: int | None = Field(
         default=None, ge=1, le=1_000_000, description="Maximum number of attempts. CCF's default is 100."
     )
-    retry_interval: Duration | None = Field(default=None, description="Time between attempts. CCF's default is 100ms.")
+    retry_interval: Duration | None = Field(
+        default=None,
+        description="Time between attempts. A node logs each attempt while it waits for the members, so the operator "
+        "uses 1s instead of CCF's default of 100ms.",
+    )
 
 
 class Jwt(ApiModel):

@@ -35,6 +35,14 @@ It must be shorter than the election timeout, so that a newly trusted node start
 considers it unreachable (CCF facts §3).
 """
 
+IDENTITY_RETRY_MS = 1000
+"""The default interval between a node's attempts to fetch the identities of earlier services.
+
+A node logs each attempt while it waits for the members. At CCF's default of 100ms, those lines soon rotate a recovery's
+log away. A longer interval would delay old receipts further, because reading each earlier identity takes one interval.
+It is not a default of the spec, because that would change the revision of a network that sets the same value.
+"""
+
 FOR_OTHER_NODES = (OperatorFeature.SNAPSHOT_READ, OperatorFeature.LEDGER_CHUNK_READ)
 """The features of the interface from which other nodes fetch snapshots and ledger chunks."""
 
@@ -228,11 +236,15 @@ def _identity_history_fetch(order: NodeOrder) -> dict[str, Any]:
     """Return the `identity_history_fetch` settings, with practically unlimited retries if the node needs a backfill.
 
     CCF looks for earlier service identities in the old ledger files, which arrive only with the backfill. Since 7.0.4,
-    it stops looking after ten seconds by default. The node can then never prove transactions from before the last
+    it stops looking after 100 attempts by default. The node can then never prove transactions from before the last
     recovery (CCF #7922).
     """
-    given, history = _with_milliseconds(order.spec.identity_history_fetch, "retry_interval"), order.record.history
-    return {**given, "max_attempts": 10**9} if history is not None and history.backfill else given
+    settings = _with_milliseconds(order.spec.identity_history_fetch, "retry_interval")
+    settings.setdefault("retry_interval", f"{IDENTITY_RETRY_MS}ms")
+    history = order.record.history
+    if history is not None and history.backfill:
+        settings["max_attempts"] = 10**9
+    return settings
 
 
 def _read_only_directories(order: NodeOrder) -> list[str]:

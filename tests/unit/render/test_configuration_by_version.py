@@ -333,3 +333,18 @@ def _schema_keys(schema: Any, path: str = "") -> Iterator[str]:
                 yield from _schema_keys(inner, f"{path}.{key.rstrip('!')}".lstrip("."))
         case _:
             yield path
+
+
+@pytest.mark.parametrize("command", Command)
+@pytest.mark.parametrize(
+    ("release", "given", "expected"),
+    [
+        (None, {}, None),
+        ("7.0.3", {}, None),
+        ("7.0.4", {}, {"retry_interval": "1000ms"}),
+        ("7.0.24", {"maxAttempts": 5}, {"retry_interval": "1000ms", "max_attempts": 5}),
+        ("7.0.24", {"retryInterval": "100ms"}, {"retry_interval": "100ms"}),
+    ],
+)
+def test_waiting_node_retries_once_a_second_unless_the_spec_sets_an_interval(command, release, given, expected):
+    assert rendered(command, release, identityHistoryFetch=given).get("identity_history_fetch") == expected

@@ -1,20 +1,27 @@
-"""Today's plugin finds the keys and the saved key paths of each released plugin."""
+"""Today's plugin finds the keys, the saved key paths and the records of each released plugin."""
 
 from __future__ import annotations
 
+import json
 import shutil
 from pathlib import Path
 
 import pytest
 
-from ccf_operator.cli.arguments import key_files, saved_keys
+from ccf_operator.cli.arguments import key_files, key_owners, saved_keys
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.cluster.kubectl import Kubectl
+from ccf_operator.cli.drill.inventory import abandoned_drills, find_drills
+from ccf_operator.cli.sessions.knowledge import read_agent_state
+from ccf_operator.cli.sessions.service_record import record_file
+from ccf_operator.member import agent_state
 from members import generate_member
 from unit.cli.kubectl_stub import stub
-from unit.releases.released import FIXTURES, read, releases_with
+from unit.cli.test_drill_inventory import KUBECTL
+from unit.cli.test_drill_inventory import cluster as cluster
+from unit.releases.released import FIXTURES, lost, read, releases_with
 
-pytestmark = [pytest.mark.component, pytest.mark.parametrize("release", releases_with("config"))]
+pytestmark = pytest.mark.component
 
 
 @pytest.fixture(autouse=True)
@@ -25,12 +32,14 @@ def configuration(release, tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize(("name", "url"), [("bank", None), (None, "https://bank.example:443")])
+@pytest.mark.parametrize("release", releases_with("config"))
 async def test_saved_paths_are_found(name, url):
     saved = await saved_keys.load(Target(Kubectl(), name, url))
     paths = [saved.member.cert, saved.member.key, saved.member.enc_key, saved.user.cert, saved.user.key]
     assert paths == [Path(f"/keys/{file}.pem") for file in ("cert", "key", "enc", "user", "user-key")]
 
 
+@pytest.mark.parametrize("release", releases_with("keys.json"))
 def test_existing_keys_are_used_unchanged(release, configuration):
     alice = generate_member("alice")
     contents = (alice.certificate_pem, alice.encryption_key_pem, alice.encryption_public_key_pem, alice.key_pem)
@@ -44,3 +53,39 @@ def test_existing_keys_are_used_unchanged(release, configuration):
 
     files = (signing.public, encryption.private, encryption.public, signing.private)
     assert tuple(file.read_text() for file in files) == contents
+
+
+@pytest.mark.parametrize("release", releases_with("key-owners.json"))
+async def test_each_role_and_cluster_finds_its_own_key(release, configuration, tmp_path):
+    recorded = read(release, "key-owners.json")
+    (tmp_path / "kubeconfig.json").write_text(json.dumps(recorded["kubeconfig"]))
+    for key in recorded["keys"]:
+        key_files.ensure_signing_key(configuration / key["directory"], "alice")
+
+    for key in recorded["keys"]:
+        target = Target(Kubectl(context=key["context"]), "shop")
+        assert await key_owners.find(target, key_owners.Role(key["role"]), "alice") == configuration / key["directory"]
+
+
+@pytest.mark.parametrize("release", releases_with("service.json"))
+async def test_record_of_a_service_is_found_and_loses_no_value(release):
+    file = await record_file(Target(Kubectl(), None, read(release, "service.json")["url"]))
+    rewritten = agent_state.to_file(agent_state.Stored(read_agent_state(file), member=None))
+    assert list(lost(json.loads(file.read_bytes()), rewritten)) == []
+
+
+@pytest.mark.parametrize("release", releases_with("drill.json"))
+async def test_cleanup_lists_what_a_killed_drill_has_left(release, cluster):
+    metadata = read(release, "drill.json")
+    cluster.add("configmap", metadata["name"], metadata=metadata)
+    cluster.add("persistentvolume", "pv-1", spec={"persistentVolumeReclaimPolicy": "Retain"})
+    cluster.add("volumesnapshotcontent", "content-1", spec={"deletionPolicy": "Retain"})
+
+    [killed] = await abandoned_drills(KUBECTL, await find_drills(KUBECTL), 1)
+
+    assert await killed.delete_all() == [
+        "Any files in s3://ledgers/twin",
+        "PersistentVolume pv-1 and its storage",
+        "VolumeSnapshotContent content-1 and its storage",
+    ]
+    assert cluster.names("configmap") == set()

@@ -9,19 +9,24 @@ import pytest
 
 from ccf_operator.api.compatibility import to_stored
 from ccf_operator.api.status import Phase
+from ccf_operator.backup.archive.log import ArchiveLog
+from ccf_operator.backup.archive.signalling import is_copy, is_written_by_alias
 from ccf_operator.backup.restoring import restore
 from ccf_operator.backup.verification import verify_stored
 from ccf_operator.cli.governance.offline_signing import load, read_signature
+from ccf_operator.contract.site_signals import Heartbeat, Standbys
 from ccf_operator.contract.volume_annotation import read_annotation, write_annotation
 from ccf_operator.controller.network_object import status_of, to_wire
+from ccf_operator.domain.archive.memory import memory_on
 from ccf_operator.domain.spec_digests import restore_digest, revision_digest, with_settings
-from ccf_operator.model.labels import VOLUME_ANNOTATION
+from ccf_operator.model.labels import ARCHIVE_ANNOTATION, VOLUME_ANNOTATION
 from ccf_operator.stage.scan import scan_volume
 from ccf_operator.stage.scrub import ScrubOrder, scrub
 from ccf_operator.stage.staging import stage
 from unit.backup.copies import store_in, wanted
-from unit.domain.given import spec
-from unit.releases.released import FIXTURES, RELEASES, copy_volume, lost, read
+from unit.backup.followed_archive import EAST, WEST
+from unit.domain.given import claim, spec
+from unit.releases.released import FIXTURES, RELEASES, copy_volume, lost, read, releases_with
 from unit.stage.volumes import fingerprints, plan, silent
 
 STATUSES = sorted(str(path.relative_to(FIXTURES)) for path in FIXTURES.glob("*/status/*.json"))
@@ -70,6 +75,25 @@ def test_an_annotation_loses_no_value(release) -> None:
     assert texts
     for text in texts:
         assert list(lost(json.loads(text), json.loads(write_annotation(read_annotation(text))))) == []
+
+
+@pytest.mark.parametrize("release", releases_with("archive-annotations.json"))
+def test_an_archive_annotation_loses_no_value(release) -> None:
+    texts = [text for site in read(release, "archive-annotations.json").values() for text in site]
+    assert texts
+    for text in texts:
+        memory = memory_on(claim("ledger", annotations={ARCHIVE_ANNOTATION: text}))
+        assert list(lost(json.loads(text), memory.model_dump(mode="json", by_alias=True))) == []
+
+
+@pytest.mark.parametrize("release", releases_with("signals.json"))
+def test_site_signals_lose_no_value_and_still_match_their_location(release, tmp_path) -> None:
+    bucket = shutil.copytree(FIXTURES / release / "archive/store/bank", tmp_path / "bank")
+    signals = ArchiveLog(store_in(bucket)).signals
+    found = {kind.name: signals.read(kind).model_dump(mode="json", by_alias=True) for kind in (Heartbeat, Standbys)}
+    assert list(lost(read(release, "signals.json"), found)) == []
+    assert not is_copy(signals.read(Heartbeat), WEST)
+    assert not is_written_by_alias(signals, EAST)
 
 
 @pytest.mark.parametrize("release", RELEASES)

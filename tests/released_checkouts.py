@@ -9,10 +9,7 @@ import pytest
 
 from pages import ROOT
 
-
-def latest_release_for(kubernetes_version: str) -> str:
-    """Return the latest release that installs on this Kubernetes version. Older ones refuse the CRD of d4580347."""
-    return "d4580347" if int(kubernetes_version.split(".")[1]) >= 34 else "3a9ebfb9"
+LATEST_RELEASE = "d41ba519"
 
 
 def unpack(release: str, directory: Path, *paths: str) -> Path:

@@ -16,7 +16,7 @@ from e2e.harness.environment import Environment, install, install_checkout, simu
 from e2e.harness.faults import LocalCluster
 from e2e.harness.network import Network, Setting
 from pages import ROOT, Reading
-from released_checkouts import latest_release_for, unpack
+from released_checkouts import LATEST_RELEASE, unpack
 from terminal import Terminal
 
 NewNetwork = Callable[..., Network]
@@ -28,6 +28,7 @@ UPGRADE_PAGES = {
     "7e05a18": "how-to/back-up-and-upgrade.md",
     "b6311d00": "how-to/upgrade-the-operator.md",
     "3a9ebfb9": "operate/upgrade-the-operator.md",
+    "d4580347": "operate/upgrade-the-operator.md",
 }
 """The older releases, and the page on which each documents the upgrade of the operator."""
 
@@ -51,8 +52,7 @@ def test_upgrade_from_the_latest_release_restarts_no_node_and_continues_a_recove
 ) -> None:
     page = Reading("operate/upgrade-the-operator.md", __file__)
     named = os.environ.get("EARLIER_OPERATOR")
-    version = json.loads(environment.setting.kubectl.run("get", "--raw=/version"))["gitVersion"]
-    checkout = Path(named) if named else unpack(latest_release_for(version), tmp_path)
+    checkout = Path(named) if named else unpack(LATEST_RELEASE, tmp_path)
     spec = OLD_RELEASE_SPEC if named else {}
     bank, recovering = network(spec=spec), network(name="mill", nodes=1, spec=spec)
     try:
@@ -86,6 +86,9 @@ def test_a_release_is_upgraded_by_its_own_documented_command(
     """The nodes keep running, a new node joins through them, and a recovery keeps every entry."""
     if os.environ.get("CCF_IMAGE"):
         pytest.skip(f"the releases need the simulator's image of CCF {OLD_RELEASE_CCF}")
+    version = json.loads(environment.setting.kubectl.run("get", "--raw=/version"))["gitVersion"]
+    if release == "d4580347" and int(version.split(".")[1]) < 34:
+        pytest.skip("Kubernetes refuses the CRD of this release before 1.34")
     checkout = unpack(release, tmp_path)
     page = (checkout / "docs" / UPGRADE_PAGES[release]).read_text()
     [upgrade] = re.findall(r"(?m)^ *helm upgrade .*image\.tag=\$TAG.*$", page)

@@ -8,7 +8,7 @@ from e2e.harness.environment import build_checkout
 from e2e.harness.shared_bucket import WRITE
 from e2e.harness.site_pairs import fail_over, open_by_members, open_pair, switch_over
 from e2e.harness.waiting import eventually
-from released_checkouts import unpack
+from released_checkouts import LATEST_RELEASE, unpack
 
 pytestmark = [pytest.mark.extended, pytest.mark.alone]
 
@@ -16,9 +16,14 @@ FIRST_RELEASE_WITH_SITES = "d4580347"
 
 
 @pytest.mark.extended(minutes=4)
-@pytest.mark.parametrize("upgraded_first", ["active", "standby"])
-def test_released_sites_can_fail_over_after_each_upgrade(environment, operator, sites, tmp_path, upgraded_first):
-    released = build_checkout(environment, unpack(FIRST_RELEASE_WITH_SITES, tmp_path))
+@pytest.mark.parametrize(
+    ("release", "upgraded_first"),
+    [(FIRST_RELEASE_WITH_SITES, "active"), (FIRST_RELEASE_WITH_SITES, "standby"), (LATEST_RELEASE, "standby")],
+)
+def test_released_sites_can_fail_over_after_each_upgrade(
+    environment, operator, sites, tmp_path, release, upgraded_first
+):
+    released = build_checkout(environment, unpack(release, tmp_path))
     operator.scale(0)
     for site in sites:
         released.install_own_operator(site.network.kubectl.namespace)
@@ -35,8 +40,8 @@ def test_released_sites_can_fail_over_after_each_upgrade(environment, operator, 
     east.wait_until_following(west)
 
     answer = switch_over(west, east, tmp_path)
-    if upgraded_first == "standby":  # East still runs the release, which cannot show that it is ready.
-        assert "Warning" in answer
+    if upgraded_first == "standby":  # East still runs the release. The first one cannot show that it is ready.
+        assert ("Warning" in answer) == (release == FIRST_RELEASE_WITH_SITES)
     open_by_members(east)
     west.wait_until_following(east)
 

@@ -24,7 +24,7 @@ from integration import agent_chart
 from integration.conftest import CHART, OPERATOR_USER
 from integration.control_plane import running
 from integration.manifests import minimal
-from released_checkouts import latest_release_for, unpack
+from released_checkouts import LATEST_RELEASE, unpack
 from unit.render import orders
 
 OLDEST = re.search(r"1\.\d+", yaml.safe_load((CHART / "Chart.yaml").read_text())["kubeVersion"])[0]
@@ -128,7 +128,7 @@ def test_charts_install_and_every_kind_of_pod_is_admitted_with_all_its_fields(cl
 
 
 def test_upgrade_from_the_latest_release_keeps_a_network_editable(cluster, helm, tmp_path):
-    install_charts(cluster, helm, unpack(latest_release_for(VERSION), tmp_path, "charts") / "charts")
+    install_charts(cluster, helm, unpack(LATEST_RELEASE, tmp_path, "charts") / "charts")
     resources = {"requests": {"cpu": ".5", "memory": "1e8"}, "limits": {"cpu": 1}}
     [before] = create(cluster, [minimal(pods={"helperResources": resources})])
 

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import json
+import os
 from pathlib import Path
 
 import pytest
 
 from ccf_operator.cli.arguments.key_files import ensure_encryption_key, ensure_signing_key, key_directory
 from ccf_operator.cli.errors import Exit
+from ccf_operator.cli.governance import confirmation
 from contract.real_nodes import EXECUTABLE, RealSandbox
 from contract.sandbox import Sandbox
 from contract.url_members import Members, save
@@ -84,6 +86,107 @@ async def test_second_member_votes_for_the_user_that_the_first_generated(members
     ensure_signing_key(key_directory("default"), "erin")
     assert await members.attempt("bob", "user add erin") == Exit.USAGE
     assert "differs" in members.err
+
+
+async def add_carol(members):
+    """Return the user from the JSON output, after checking that the service has its certificate."""
+    await agree(members, "user add bank carol")
+    carol = json.loads(members.out)["user"]
+    assert [(user["userId"], user["certificate"]) for user in await users(members)] == [
+        (carol["userId"], read(carol["cert"]))
+    ]
+    assert carol["cert"] in members.err
+    return carol
+
+
+def read(file):
+    return Path(file).read_text()
+
+
+def stored_keys():
+    return {file.read_text() for file in key_directory("bank").rglob("*_privk.pem")}
+
+
+def set_aside(directory):
+    (directory / "old-keys").mkdir()
+    for file in directory.glob("carol_*"):
+        file.rename(directory / "old-keys" / file.name)
+
+
+OLD_FILES = {
+    "kept": lambda directory: None,
+    "set aside": set_aside,
+    "only the key": lambda directory: (directory / "carol_cert.pem").unlink(),
+    "from 0.3.0": lambda directory: (directory / "owners/carol.json").unlink(),
+}
+
+
+async def erase_accepted_proposal(members):
+    await agree(members, "renew")
+
+
+@pytest.mark.parametrize("old_files", OLD_FILES)
+async def test_user_that_other_computers_removed_gets_a_new_key(members, monkeypatch, tmp_path, old_files):
+    old = await add_carol(members)
+    leaked = read(old["key"])
+    with monkeypatch.context() as elsewhere:
+        elsewhere.setenv("XDG_CONFIG_HOME", str(tmp_path / "elsewhere"))
+        await agree(members, "user remove bank carol")
+        await erase_accepted_proposal(members)
+    OLD_FILES[old_files](key_directory("bank"))
+    assert await members.run("user add bank carol --dry-run") == Exit.USAGE
+
+    new = await add_carol(members)
+
+    assert read(new["key"]) != leaked
+    assert leaked in stored_keys()
+    assert (read(old["key"]) == leaked) == (old_files == "from 0.3.0"), "other networks can use a key from 0.3.0"
+    assert (await members.read("keys show bank"))["user"] == {"cert": new["cert"], "key": new["key"]}
+
+
+@pytest.mark.parametrize("evidence", ["own vote", "own external vote", "accepted proposal"])
+async def test_proposal_of_a_removed_key_needs_the_explicit_certificate(members, monkeypatch, tmp_path, evidence):
+    explicit = f"user add bank carol --user-cert {(await add_carol(members))['cert']}"
+    await members.sign("alice", "user remove carol")
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path / "bob"))
+    if evidence == "own external vote":
+        await members.sign_externally("bob", "user remove carol", "vote")
+    else:
+        await members.sign("bob", "user remove carol")
+    if evidence == "accepted proposal":
+        monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path / "new"))
+    else:
+        await erase_accepted_proposal(members)
+    await members.sign("alice", explicit)
+
+    assert await members.attempt("bob", "user add bank carol") == Exit.UNSAFE
+    assert await members.sign("bob", explicit) == ["ballot"]
+
+
+async def test_holder_of_the_removed_key_votes_for_another_members_new_key(members, monkeypatch, tmp_path):
+    await add_carol(members)
+    await agree(members, "user remove bank carol")
+    with monkeypatch.context() as bobs_computer:
+        bobs_computer.setenv("XDG_CONFIG_HOME", str(tmp_path / "bob"))
+        await members.sign("bob", "user add bank carol")
+    new = json.loads(members.out)["user"]
+    assert await members.sign("alice", "user add bank carol") == ["ballot"]
+    assert json.loads(members.out)["user"] == new | {"cert": None, "key": None}
+
+
+async def test_declined_or_failed_command_keeps_the_prepared_key(members):
+    prepare = "prepare user add bank carol --cert alice_cert.pem --out add"
+    key = read((await members.read(prepare))["user"]["key"])
+    assert await members.run(prepare) == Exit.USAGE
+    assert await members.run("user add bank carol --cert alice_cert.pem --key alice_key.pem") == Exit.DECLINED
+    assert stored_keys() == {key}
+
+
+async def test_key_that_a_concurrent_command_generated_is_kept(members, monkeypatch):
+    monkeypatch.setattr(confirmation, "show_request", lambda *_: ensure_signing_key(key_directory("bank"), "carol"))
+    assert await members.run("prepare user add bank carol --cert alice_cert.pem --out add") == Exit.NOT_NOW
+    assert len(stored_keys()) == 1
+    assert not os.path.lexists("add")  # noqa: ASYNC240
 
 
 async def test_user_with_the_name_of_a_member_gets_its_own_key(members):

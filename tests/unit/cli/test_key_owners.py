@@ -8,9 +8,12 @@ from pathlib import Path
 
 import pytest
 
+from ccf_operator.ccf.governance.actions import remove_member, remove_user
+from ccf_operator.ccf.governance.messages import member_id
 from ccf_operator.cli.app import run
 from ccf_operator.cli.arguments.key_files import config_directory, ensure_signing_key, key_directory
 from ccf_operator.cli.errors import Exit
+from ccf_operator.cli.governance import removals
 from unit.cli.kubectl_stub import stub
 from unit.releases.released import FIXTURES
 
@@ -159,3 +162,27 @@ def test_saving_and_forgetting_keep_the_paths_of_another_cluster(ccf, is_release
     assert saved_certificate(ccf) is None
     use_cluster()
     assert saved_certificate(ccf).name == "cert.pem"
+
+
+@pytest.mark.parametrize("directory", ["backup-2026", "user-old", "user-0123456789ab.bak"])
+def test_directory_that_the_plugin_did_not_create_is_not_searched(ccf, directory):
+    ensure_signing_key(key_directory("bank") / directory, "carol")
+    ccf("keys save bank --user carol", Exit.NOT_FOUND)
+
+
+def test_new_network_gets_the_key_of_a_removed_member_only_if_it_is_named(ccf):
+    ccf(INIT)
+    removals.record([remove_member(member_id(certificate("bank/members")))])
+    assert "may have leaked" in ccf(f"{INIT} --directory new", Exit.USAGE).err
+    assert not Path("new").exists()
+    assert "may have leaked" in ccf(INIT).err
+    ccf(f"{INIT}=bank/members/alice_cert.pem,bank/members/alice_enc_pubk.pem --directory new")
+
+
+def test_dry_run_without_the_service_prints_a_stored_user_unless_it_was_removed(ccf):
+    pem = ensure_signing_key(key_directory("bank"), "carol").public.read_text()
+    out, err = ccf("user add bank carol --dry-run")
+    assert json.dumps(pem) in out
+    assert "cannot check" in err
+    removals.record([remove_user(member_id(pem))])
+    assert not ccf("user add bank carol --dry-run", Exit.NOT_FOUND).out

@@ -57,3 +57,21 @@ def test_error_about_a_users_chain_names_no_member(command, capsys):
     errors = capsys.readouterr().err
     assert "not a chain" in errors
     assert "member" not in errors
+
+
+@pytest.mark.parametrize(
+    ("name", "is_file"),
+    [
+        ("dave_cert.pem", True),
+        ("DAVE.CRT", True),
+        ("keys/dave", True),
+        ("pem", True),
+        ("dave", False),
+        ("j.key", False),
+    ],
+)
+def test_certificate_file_is_not_taken_as_the_name_of_a_new_user(name, is_file, capsys):
+    Path("pem").write_text(generate_member("dave").certificate_pem)
+    Path("dave").write_text("Notes about Dave")
+    assert run(["user", "add", "bank", name, "--dry-run"]) == (Exit.USAGE if is_file else Exit.NOT_FOUND)
+    assert (f"--user-cert {name}" in capsys.readouterr().err) == is_file

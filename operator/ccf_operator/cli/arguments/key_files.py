@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import tempfile
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
@@ -66,7 +67,7 @@ def ensure_signing_key(directory: Path, name: str) -> KeyPair:
     """Create a P-384 key and a self-signed certificate, unless they exist. Raises Failure."""
     pair = signing_key_paths(directory, name)
     with _completing(pair):
-        key = _existing_key(pair) or _store(ec.generate_private_key(ec.SECP384R1()), pair)
+        key = _existing_key(pair) or _store(new_signing_key(), pair)
         if not isinstance(key, ec.EllipticCurvePrivateKey):
             raise Failure(Exit.USAGE, f"{pair.private} is not an elliptic curve key.", _OTHER_FILES)
         if not os.path.lexists(pair.public):
@@ -89,6 +90,24 @@ def ensure_encryption_key(directory: Path, name: str) -> KeyPair:
         if public != key.public_key():
             raise Failure(Exit.USAGE, f"{pair.private} is not the key of {pair.public}.", _OTHER_FILES)
     return pair
+
+
+def new_signing_key() -> ec.EllipticCurvePrivateKey:
+    """Generate a key for a member or a user."""
+    return ec.generate_private_key(ec.SECP384R1())
+
+
+def retire_signing_key(directory: Path, name: str) -> Path:
+    """Move a certificate and its key to a new directory that no release searches, and return it. Raises OSError."""
+    parent = directory / "retired"
+    parent.mkdir(0o700, exist_ok=True)
+    retired = Path(tempfile.mkdtemp(prefix=f"{name}-{datetime.now(UTC):%Y%m%d-%H%M%S}-", dir=parent))
+    pair = signing_key_paths(directory, name)
+    for file in filter(os.path.lexists, (pair.public, pair.private)):
+        file.rename(retired / file.name)
+    for changed in (retired, parent, directory):
+        sync_directory(changed)
+    return retired
 
 
 def self_signed_certificate(key: ec.EllipticCurvePrivateKey, name: str) -> str:
@@ -133,9 +152,16 @@ def _store(key: PrivateKeyTypes, pair: KeyPair) -> PrivateKeyTypes:
     return key
 
 
-def _checked(name: str) -> str:
+def is_valid_name(name: str) -> bool:
+    """Return whether key files can have this name."""
     # The signing key of NAME_enc would have the same file name as the encryption key of NAME.
-    if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._@-]{0,63}", name) or name.lower().endswith("_enc"):
+    return bool(re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._@-]{0,63}", name)) and not name.lower().endswith("_enc")
+
+
+def _checked(name: str) -> str:
+    if "-----BEGIN" in name:  # It can be a private key, so it is not shown.
+        raise Failure(Exit.USAGE, "A name is PEM text.", "Specify a name, and pass certificates and keys as files.")
+    if not is_valid_name(name):
         fix = "Use up to 64 letters, digits and ._@- characters. Start with a letter or digit. Do not end with _enc."
         raise Failure(Exit.USAGE, f"The name {name!r} cannot be used for key files.", fix)
     return name

@@ -6,8 +6,9 @@ The first owner of a name uses the network's key directory, whose paths scripts 
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from enum import StrEnum
 from pathlib import Path
 
@@ -17,7 +18,7 @@ from ccf_operator.cli.arguments import key_files
 from ccf_operator.cli.arguments.saved_keys import read_record
 from ccf_operator.cli.arguments.target import Target, digest
 from ccf_operator.cli.cluster.kubectl import KubectlFailed
-from ccf_operator.cli.display.terminal import error_console, warn
+from ccf_operator.cli.display.terminal import note, warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.member.durable_files import replace_file
 from ccf_operator.model.stored_formats import KEY_OWNER
@@ -29,6 +30,10 @@ class Role(StrEnum):
     MEMBER = "member"
     OPERATOR = "operator"
     USER = "user"
+
+
+_SUBDIRECTORY = re.compile(f"({'|'.join(Role)})-[0-9a-f]{{12}}")
+"""Matches the directories that the plugin creates. Others can hold copies, or keys that you have set aside."""
 
 
 class Owner(BaseModel):
@@ -54,7 +59,8 @@ async def network_of(target: Target) -> dict[str, str]:
 def existing(target: Target, name: str) -> dict[Path, Owner]:
     """Return the directories that have files with this name, and their owners. Raises Failure."""
     top = key_files.key_directory(target.name)
-    return {path: owner for path in (*sorted(top.glob("*-*/")), top) if (owner := _owner(path, name))}
+    subdirectories = sorted(path for path in top.glob("*/") if _SUBDIRECTORY.fullmatch(path.name))
+    return {path: owner for path in (*subdirectories, top) if (owner := _owner(path, name))}
 
 
 def directory_for(target: Target, owner: Owner) -> Path:
@@ -62,7 +68,7 @@ def directory_for(target: Target, owner: Owner) -> Path:
     top = key_files.key_directory(target.name)
     found = existing(target, owner.name)
     own = (path for path, other in found.items() if other.role is owner.role and other.network in (owner.network, {}))
-    return next(own, top / f"{owner.role}-{digest(owner.network)[:12]}" if top in found else top)
+    return next(own, _subdirectory(target, owner) if top in found else top)
 
 
 async def find(target: Target, role: Role, name: str) -> Path:
@@ -94,7 +100,7 @@ async def find(target: Target, role: Role, name: str) -> Path:
 
 def report_reuse(directory: Path, name: str) -> None:
     """Print whose existing key the command uses."""
-    error_console().print(f"Reusing the key of {_owner(directory, name)} in {directory}.", soft_wrap=True)
+    note(f"Reusing the key of {_owner(directory, name)} in {directory}.")
 
 
 @contextmanager
@@ -104,14 +110,40 @@ def reserving(target: Target, owner: Owner) -> Iterator[Path]:
         report_reuse(directory, owner.name)
         yield directory
         return
-    top = key_files.key_directory(target.name)
-    with key_files.writing_to(top / "owners"):
-        if (directory := directory_for(target, owner)) != top:
-            warn(f"{top} has the key of {_owner(top, owner.name)}. The new {owner.role} uses {directory}.")
-        with key_files.writing_to(directory):
-            (directory / "owners").mkdir(0o700, exist_ok=True)
-            replace_file(directory / "owners" / f"{owner.name}.json", owner.model_dump_json(indent=2).encode())
+    with locked(target):
+        directory = directory_for(target, owner)
+        _record(target, owner, directory)
         yield directory
+
+
+def locked(target: Target) -> AbstractContextManager[None]:
+    """Keep other commands from assigning the network's key directories. Converts errors to Failure."""
+    return key_files.writing_to(key_files.key_directory(target.name) / "owners")
+
+
+def vacate(target: Target, owner: Owner) -> Path:
+    """Return a directory in which the owner has no signing key. Call this inside `locked`."""
+    directory = directory_for(target, owner)
+    if _owner(directory, owner.name) not in (None, owner):  # Other networks can share a key that has no record.
+        directory = _subdirectory(target, owner)
+    if _owner(directory, owner.name) is not None:
+        retired = key_files.retire_signing_key(directory, owner.name)
+        note(f"Moved the old files of {owner.role} {owner.name} to {retired}.")
+    _record(target, owner, directory)
+    return directory
+
+
+def _subdirectory(target: Target, owner: Owner) -> Path:
+    return key_files.key_directory(target.name) / f"{owner.role}-{digest(owner.network)[:12]}"
+
+
+def _record(target: Target, owner: Owner, directory: Path) -> None:
+    top = key_files.key_directory(target.name)
+    if directory != top and (first := _owner(top, owner.name)):
+        warn(f"{top} has the key of {first}. The new {owner.role} uses {directory}.")
+    with key_files.writing_to(directory):
+        (directory / "owners").mkdir(0o700, exist_ok=True)
+        replace_file(directory / "owners" / f"{owner.name}.json", owner.model_dump_json(indent=2).encode())
 
 
 def _owner(directory: Path, name: str) -> Owner | None:

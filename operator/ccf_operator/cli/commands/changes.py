@@ -6,12 +6,10 @@ preparing, so that both forms always propose the same actions.
 
 from __future__ import annotations
 
-import json
-import os
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from contextlib import suppress
 from copy import deepcopy
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial, update_wrapper
 from pathlib import Path
 from typing import Annotated, Any, Protocol
@@ -22,16 +20,17 @@ from ccf_operator.api.spec import RecoveryRole
 from ccf_operator.ccf.governance import actions, messages
 from ccf_operator.ccf.governance.equivalence import are_equivalent
 from ccf_operator.ccf.governance.messages import Action, member_id
-from ccf_operator.ccf.governance.parsing import UserRow, parse_members, parse_service_info
+from ccf_operator.ccf.governance.parsing import parse_members, parse_service_info
 from ccf_operator.ccf.states import MemberStatus, VotingState
-from ccf_operator.cli.arguments import key_files, key_owners, saved_keys
+from ccf_operator.cli.arguments import key_files, key_owners
 from ccf_operator.cli.arguments.options import AttestationOptions, ServiceOptions, SigningOptions, on_service
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.arguments.user_files import name_of, refusing_bad_input
-from ccf_operator.cli.connections.member_session import session_of, sign
+from ccf_operator.cli.cluster.kubectl import KubectlFailed
+from ccf_operator.cli.connections.member_session import Afterwards, session_of, sign
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import write
-from ccf_operator.cli.display.terminal import error_console, warn
+from ccf_operator.cli.display.terminal import note, warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import app_bundle, confirmation, consortium, participants, proposal_messages
 from ccf_operator.cli.governance.app_check import warn_about_fault
@@ -39,15 +38,15 @@ from ccf_operator.cli.governance.identity import load_encryption_public_key
 from ccf_operator.cli.governance.policy_check import PolicyCheck
 from ccf_operator.cli.governance.proposal_file import checked_actions
 from ccf_operator.cli.governance.signing import SigningRequest
-from ccf_operator.cli.governance.user_validity import refuse_unusable
+from ccf_operator.cli.governance.user_addition import UserAddition
 from ccf_operator.cli.sessions.session import Session
 from ccf_operator.inputs import limits, user_keys
 from ccf_operator.inputs.user_text import BadInput
-from ccf_operator.member.durable_files import replace_file
 from ccf_operator.model.identity import load_certificate
 
 _DEFAULT_PAYLOAD_LIMIT = limits.MIB - 512
 """CCF's default limit for a request, less the COSE headers and the signature."""
+_UNAVAILABLE = (Exit.NOT_FOUND, Exit.CLUSTER, Exit.UNREACHABLE, Exit.NOT_NOW)
 
 Data = Annotated[str | None, typer.Option("--data", metavar="JSON", help="JSON object to store in the public ledger.")]
 Who = Annotated[
@@ -61,12 +60,14 @@ class Change:
     """Holds what a command proposes.
 
     `action` is set if the arguments alone determine it. `resolve` consults the service, and returns the action or why
-    none is needed. `afterwards` runs if the command succeeds.
+    none is needed. A dry run that cannot reach the service uses `offline` instead.
     """
 
     action: Action | None
     resolve: Callable[[Session], Awaitable[Action | str]]
-    afterwards: Callable[[], Awaitable[None]] | None = None
+    afterwards: Afterwards | None = None
+    before_signing: Callable[[], None] | None = None
+    offline: Callable[[], Action | None] | None = None
     is_checked: bool = False
 
     async def build(self, session: Session, member: str) -> SigningRequest | str:
@@ -77,7 +78,9 @@ class Change:
             return action
         actions = [action] if self.is_checked else checked_actions([action], "the proposal")
         await participants.warn_about_shared_keys(session, actions)
-        return await proposal_messages.propose_or_vote(session, actions, member, "the proposal that --dry-run prints")
+        source = "the proposal that --dry-run prints"
+        request = await proposal_messages.propose_or_vote(session, actions, member, source)
+        return request if isinstance(request, str) else replace(request, before_signing=self.before_signing)
 
 
 class Arguments(Protocol):
@@ -105,7 +108,7 @@ class DeployApp:
 
     async def change(self, target: Target, *, dry_run: bool) -> Change:
         if (path := app_bundle.locate_app(self.path)) != self.path:
-            _note(f"Using the build in {path}.")
+            note(f"Using the build in {path}.")
         original = app_bundle.read_app(path, self._report)
         [action] = checked_actions([deepcopy(original)], name_of(path), self._report)
         size = len(messages.proposal([action], 0).payload)
@@ -136,8 +139,8 @@ class DeployApp:
 class AddUser:
     """Vote to add a user, or to replace a user's data.
 
-    Without --user-cert, the command looks for the user in your key directory, in the service and in open proposals. For
-    a new user, it generates a key. The first user whose key you hold becomes the default for 'call'.
+    Without --user-cert, the command looks for the user in the service and in open proposals. For a new or removed user,
+    it generates a new key and prints its path. The first user whose key you hold becomes the default for 'call'.
     """
 
     user: Annotated[str, typer.Argument(metavar="NAME", help="Name of the user.")]
@@ -149,56 +152,14 @@ class AddUser:
     async def change(self, target: Target, *, dry_run: bool) -> Change:
         data = participants.parse_data(self.data)
         owner = key_owners.Owner(role=key_owners.Role.USER, name=self.user, network=await key_owners.network_of(target))
-        files = key_files.signing_key_paths(key_owners.directory_for(target, owner), self.user)
-        given = participants.read_certificate(self.user_cert) if self.user_cert else _local_certificate(files)
-        if given and self.user_cert is None:
-            key_owners.report_reuse(files.public.parent, self.user)
-        if given and dry_run and (warning := refuse_unusable(given)):  # Otherwise, the review shows the warning.
-            warn(warning)
-
-        async def resolve(session: Session) -> Action | str:
-            nonlocal files
-            users = await participants.users(session)
-            pem = given
-            if self.user_cert is None and (pem is None or member_id(pem) not in users):
-                pem = await self._known_certificate(session, users, data) or given
-                if given and pem and member_id(pem) != member_id(given):
-                    why = f"{files.public} differs from the certificate that the service has for {self.user}."
-                    raise Failure(Exit.USAGE, why, "Specify the right certificate with --user-cert.")
-                if pem and not given:
-                    warn(f"The certificate of {self.user} comes from the service. Check its ID: {member_id(pem)}")
-            if pem is None:
-                if dry_run:
-                    why = f"User {self.user} has no certificate yet, and --dry-run does not generate keys."
-                    raise Failure(Exit.USAGE, why, "Specify --user-cert, or omit --dry-run.")
-                with key_owners.reserving(target, owner) as directory:
-                    files = key_files.ensure_signing_key(directory, self.user)
-                pem = participants.read_certificate(files.public)
-                _note(f"The key of user {self.user} (ID {member_id(pem)}) is in {files.private}.")
-            current = users.get(member_id(pem))
-            validity = refuse_unusable(pem) if current is None or data is None else None
-            if current is not None and (data is None or _same({"user_data": data}, current.details)):
-                return f"{self.user} is already a user. {validity or ''}".strip()
-            return actions.set_user(pem, data)
-
-        async def remember() -> None:
-            if given and given != _local_certificate(files):
-                if files.public.exists() or files.private.exists():
-                    warn(f"{files.public.parent} keeps the files of another user named {self.user}.")
-                elif consortium.common_name(given) != self.user:  # CCF stores no names, so `user remove` needs a copy.
-                    with key_owners.reserving(target, owner) as directory:
-                        replace_file(directory / files.public.name, given.encode())
-            elif files.public.exists() and files.private.exists() and (await saved_keys.load(target)).user is None:
-                await saved_keys.save_user(target, files.public, files.private)
-                _note(f"Saved {self.user} as your default user for {target.label}.")
-
-        return Change(actions.set_user(given, data) if given else None, resolve, remember)
-
-    async def _known_certificate(self, session: Session, users: dict[str, UserRow], data: object) -> str | None:
-        names = participants.user_names(users)
-        if self.user in names.values():
-            return users[participants.find("user", self.user, names)].certificate
-        return await participants.proposed_user(session, self.user, data)
+        user = UserAddition(target, owner, self.user_cert, data, dry_run=dry_run)
+        return Change(
+            user.stated_action(),
+            user.resolve,
+            afterwards=user.conclude,
+            before_signing=user.store_new_key,
+            offline=user.offline_action,
+        )
 
 
 @dataclass(frozen=True)
@@ -218,7 +179,7 @@ class RemoveUser:
             names = participants.user_names(await participants.users(session))
             with suppress(Failure):  # A common name need not be a valid file name.
                 directory = await key_owners.find(target, key_owners.Role.USER, self.who)
-                pem = _local_certificate(key_files.signing_key_paths(directory, self.who))
+                pem = participants.stored_certificate(key_files.signing_key_paths(directory, self.who))
                 if pem and member_id(pem) in names:
                     names[member_id(pem)] = self.who
             return actions.remove_user(participants.find("user", stated or self.who, names))
@@ -299,19 +260,6 @@ class RemoveMember:
         return Change(actions.remove_member(stated) if stated else None, resolve)
 
 
-def _local_certificate(files: key_files.KeyPair) -> str | None:
-    return participants.read_certificate(files.public) if os.path.lexists(files.public) else None
-
-
-def _same(data: object, other: object) -> bool:
-    """Compare as JSON, in which true differs from 1."""
-    return json.dumps(data, sort_keys=True) == json.dumps(other, sort_keys=True)
-
-
-def _note(text: str) -> None:
-    error_console().print(text, soft_wrap=True)
-
-
 async def _sign(
     target: Target,
     arguments: Arguments,
@@ -325,19 +273,26 @@ async def _sign(
     if dry_run:
         await _print_proposal(target, change, service, signing.output)
         return
-    await sign(target, change.build, confirmation.show_service_summary, signing, service, PolicyCheck.load(attesting))
-    if change.afterwards is not None:
-        await change.afterwards()
+    show, policy = confirmation.show_service_summary, PolicyCheck.load(attesting)
+    await sign(target, change.build, show, signing, service, policy, afterwards=change.afterwards)
+
+
+async def _resolve_dry_run(target: Target, change: Change, service: ServiceOptions) -> Action | str:
+    try:
+        async with session_of(target, service) as session:
+            session.require_safe()
+            return await change.resolve(session)
+    except (Failure, KubectlFailed) as error:
+        is_unavailable = isinstance(error, KubectlFailed) or error.code in _UNAVAILABLE
+        if is_unavailable and change.offline is not None and (action := change.offline()):
+            return action
+        raise
 
 
 async def _print_proposal(target: Target, change: Change, service: ServiceOptions, form: Format) -> None:
-    action: Action | str | None = change.action
-    if action is None:
-        async with session_of(target, service) as session:
-            session.require_safe()
-            action = await change.resolve(session)
+    action = change.action or await _resolve_dry_run(target, change, service)
     if isinstance(action, str):
-        _note(action)
+        note(action)
     else:
         write({"actions": [action]}, form)
 

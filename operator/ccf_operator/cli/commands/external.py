@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 from typing import Annotated, Any
@@ -31,11 +32,11 @@ from ccf_operator.cli.arguments.user_files import refusing_bad_input
 from ccf_operator.cli.cluster.connectivity import Route
 from ccf_operator.cli.commands import changes
 from ccf_operator.cli.commands.members import Choice, Days, ProposalFile, ProposalId
-from ccf_operator.cli.connections.member_session import Show, require_allowed, session_of
+from ccf_operator.cli.connections.member_session import Afterwards, Show, require_allowed, session_of
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import message_console, write
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.governance import confirmation, member_actions, proposal_messages
+from ccf_operator.cli.governance import confirmation, member_actions, proposal_messages, removals
 from ccf_operator.cli.governance.identity import load_certificate
 from ccf_operator.cli.governance.offline_signing import UnsignedMessage, load, read_signature, tbs_path
 from ccf_operator.cli.governance.policy_check import NO_POLICY, PolicyCheck
@@ -192,9 +193,8 @@ async def _prepare_change(
     with refusing_bad_input():
         change = await arguments.change(target, dry_run=False)
     policy = PolicyCheck.load(attesting)
-    await _prepare(target, change.build, confirmation.show_service_summary, preparing, service, policy)
-    if change.afterwards is not None:
-        await change.afterwards()
+    show = confirmation.show_service_summary
+    await _prepare(target, change.build, show, preparing, service, policy, afterwards=change.afterwards)
 
 
 for _group in changes.groups(_prepare_change):
@@ -210,6 +210,7 @@ async def _prepare(
     policy: PolicyCheck = NO_POLICY,
     *,
     opens: bool = False,
+    afterwards: Afterwards | None = None,
 ) -> None:
     certificate, form = load_certificate(preparing.cert), preparing.output
     out = message_console(form)
@@ -221,23 +222,24 @@ async def _prepare(
             await require_allowed(session, request.request, policy, out, has_opening_checks=opens)
     if isinstance(request, str):
         out.print(request, soft_wrap=True)
-        if form is not Format.TEXT:
-            write(document(target.name, certificate.member_id, [], request), form)
-        return
-    confirmation.show_request(out, request, certificate.member_id)
-    unsigned = UnsignedMessage(
-        target.label,
-        service.node,
-        certificate,
-        request.title,
-        request.request,
-        request.then,
-        policy.is_enabled,
-        session.expected.key if target.url is not None else None,
-    )
-    files = _save(out, target, unsigned, preparing.out, service, policy)
+        result = document(target.name, certificate.member_id, [], request)
+    else:
+        confirmation.show_request(out, request, certificate.member_id)
+        unsigned = UnsignedMessage(
+            target.label,
+            service.node,
+            certificate,
+            request.title,
+            request.request,
+            request.then,
+            policy.is_enabled,
+            session.expected.key if target.url is not None else None,
+        )
+        files = _save(out, target, unsigned, preparing.out, service, policy, request.before_signing)
+        result = {"network": target.name, "member": certificate.member_id, **files}
+    details = await afterwards() if afterwards else {}
     if form is not Format.TEXT:
-        write({"network": target.name, "member": certificate.member_id, **files}, form)
+        write(result | details, form)
 
 
 def _save(
@@ -247,9 +249,17 @@ def _save(
     file: Path,
     service: ServiceOptions,
     policy: PolicyCheck = NO_POLICY,
+    before_signing: Callable[[], None] | None = None,
 ) -> dict[str, Any]:
     """Write the files to sign and print the next steps. Return their paths for JSON or YAML output."""
     to_be_signed = unsigned.save(file)
+    if before_signing is not None:  # This comes second, so that an unusable --out changes nothing.
+        try:
+            before_signing()
+        except Failure:
+            file.unlink()
+            to_be_signed.unlink()
+            raise
     out.print(Text.assemble("Prepared message: ", (str(file), "command")), soft_wrap=True)
     out.print(Text.assemble("Bytes to sign:    ", (str(to_be_signed), "command")), soft_wrap=True)
     out.print(
@@ -321,10 +331,12 @@ async def finish(
             )
         if unsigned.is_secret:
             session.access.require_no_hold()
-        proposal_messages.recheck_actions(session, await proposal_messages.supported_actions(session, unsigned.request))
+        actions = await proposal_messages.supported_actions(session, unsigned.request)
+        proposal_messages.recheck_actions(session, actions)
         await require_allowed(session, unsigned.request, policy, out)
         if described := await proposal_messages.describe_prepared(session, unsigned.request, file):
             confirmation.show_request(out, described, member)
+        removals.record(actions)
         done = await confirmation.deliver(out, session, member, unsigned.request, message)
         following = follow_up(unsigned.then, member, done.answer.body, session.now())
         await remember(target, session)

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from dataclasses import replace
+from typing import Any
 
 from rich.console import Console
 
@@ -19,7 +20,7 @@ from ccf_operator.cli.connections.url_access import open_url_session, unknown_se
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import message_console, write
 from ccf_operator.cli.display.terminal import SHOWN, warn
-from ccf_operator.cli.governance import confirmation, member_actions
+from ccf_operator.cli.governance import confirmation, member_actions, removals
 from ccf_operator.cli.governance.identity import load_member
 from ccf_operator.cli.governance.policy_check import NO_POLICY, PolicyCheck
 from ccf_operator.cli.governance.proposal_messages import opens_service, recheck_actions, supported_actions
@@ -30,6 +31,8 @@ from ccf_operator.cli.sessions.service_record import remember, with_record
 from ccf_operator.cli.sessions.session import Session
 
 Show = Callable[[Console, Session], None]
+Afterwards = Callable[[], Awaitable[dict[str, Any]]]
+"""Runs if a command succeeds, and returns further fields for its JSON or YAML output."""
 
 
 @asynccontextmanager
@@ -93,12 +96,14 @@ async def sign(
     policy: PolicyCheck = NO_POLICY,
     *,
     opens: bool = False,
+    afterwards: Afterwards | None = None,
 ) -> None:
     """Show the message that `build` returns, prompt the member, and sign and send it with a key file."""
     member = load_member(signing.cert, signing.key)
     done, nothing = await sign_messages(target, build, show, member, signing, service, policy, opens=opens)
+    details = await afterwards() if afterwards else {}
     if signing.output is not Format.TEXT:
-        write(document(target.name, member.member_id, done, nothing), signing.output)
+        write(document(target.name, member.member_id, done, nothing) | details, signing.output)
 
 
 async def sign_messages(
@@ -129,6 +134,8 @@ async def sign_messages(
                 if actions := await supported_actions(session, request.request):
                     recheck_actions(await session.refreshed(), actions)
                 await require_allowed(connected, request.request, policy, out)
+            if not opens:
+                removals.record(await supported_actions(session, request.request))
             nothing, done = "", await confirmation.sign_and_send(out, session, member, request)
         await remember(target, session)
     return done, nothing

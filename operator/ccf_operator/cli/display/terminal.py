@@ -101,6 +101,11 @@ def not_yet_shown(items: Iterable[T]) -> list[T]:
     return new
 
 
+def note(message: str) -> None:
+    """Print a message to the standard error stream."""
+    error_console().print(message, soft_wrap=True)
+
+
 def warn(message: str) -> None:
     """Print a warning to the standard error stream."""
     error_console().print(f"warning: {with_flags_in_text(message)}", style="warn", soft_wrap=True)

@@ -69,6 +69,8 @@ def confirm(question: str, otherwise: str, *, skip_prompt: bool) -> None:
 
 async def sign_and_send(out: Console, session: Session, member: Member, signing: SigningRequest) -> list[SigningResult]:
     """Sign and send the request and its follow-up message, if it has one. Raises Failure if either fails."""
+    if signing.before_signing is not None:
+        signing.before_signing()
     first = await deliver(out, session, member.member_id, signing.request, member.sign(signing.request))
     second = follow_up(signing.then, member.member_id, first.answer.body, session.now())
     if second is None:

@@ -16,12 +16,13 @@ from ccf_operator.ccf.governance.equivalence import are_equivalent
 from ccf_operator.ccf.governance.messages import Action, member_id
 from ccf_operator.ccf.governance.parsing import UserRow, parse_members, parse_users
 from ccf_operator.ccf.states import MemberStatus, VotingState
+from ccf_operator.cli.arguments.key_files import KeyPair
 from ccf_operator.cli.arguments.user_files import name_of, read_bytes, refusing_bad_input
 from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.consortium import ConsortiumMember, common_name
 from ccf_operator.cli.governance.proposal_check import arguments_of
-from ccf_operator.cli.governance.proposal_messages import proposals
+from ccf_operator.cli.governance.proposal_messages import Proposed
 from ccf_operator.cli.governance.recoverability import recoverability
 from ccf_operator.cli.sessions.session import Session
 from ccf_operator.inputs import user_keys
@@ -37,6 +38,11 @@ def read_certificate(file: Path) -> str:
         certificates = user_keys.read_certificates(read_bytes(file, "the certificate"), name_of(file))
         user_keys.check_single_identity(certificates, name_of(file))
     return user_keys.certificate_pem(certificates[0])
+
+
+def stored_certificate(files: KeyPair) -> str | None:
+    """Return the certificate of a key pair, or None if it does not exist. Raises Failure."""
+    return read_certificate(files.public) if os.path.lexists(files.public) else None
 
 
 def parse_data(text: str | None) -> dict[str, Any] | None:
@@ -99,15 +105,23 @@ def user_names(rows: Mapping[str, UserRow]) -> dict[str, str | None]:
     return {user: common_name(row.certificate) for user, row in rows.items()}
 
 
-async def proposed_user(session: Session, name: str, data: object) -> str | None:
-    """Return the certificate with which an open proposal adds this user, if there is one.
+def has_data(user: UserRow, data: object) -> bool:
+    """Return whether a user has this data. It compares JSON, in which true differs from 1."""
+    return json.dumps({"user_data": data}, sort_keys=True) == json.dumps(user.details, sort_keys=True)
+
+
+def proposed_user(
+    session: Session, listed: Sequence[Proposed], name: str, stored: str | None, data: object
+) -> str | None:
+    """Return the certificate of an open proposal that adds a user with this name or the `stored` certificate.
 
     Raises Failure if proposals for this name differ from each other or from the command.
     """
     found: dict[str, bool] = {}
-    for one in await proposals(session):
+    for one in listed:
         for action in one.actions if one.state == VotingState.OPEN else ():
-            if action["name"] == "set_user" and common_name(pem := str(arguments_of(action).get("cert"))) == name:
+            pem = str(arguments_of(action).get("cert"))
+            if action["name"] == "set_user" and (pem == stored or common_name(pem) == name):
                 found[pem] = found.get(pem) or are_equivalent(one.actions, [set_user(pem, data)])
     if len(found) > 1 or not all(found.values()):
         raise Failure(

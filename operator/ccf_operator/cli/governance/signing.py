@@ -5,7 +5,7 @@ The steps are the same for a local key file and for an HSM. Only the signer diff
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any
@@ -34,6 +34,8 @@ class SigningRequest:
     lines: tuple[RenderableType, ...]
     request: Request
     then: Then = Then.NOTHING
+    before_signing: Callable[[], None] | None = None
+    """Stores what the message depends on, such as a new key. It does not run if a check fails or you decline."""
 
 
 @dataclass(frozen=True)

@@ -8,12 +8,14 @@ from dataclasses import replace
 from itertools import combinations
 from pathlib import Path
 
+from ccf_operator.ccf.governance.messages import member_id
 from ccf_operator.cli.arguments import key_owners
 from ccf_operator.cli.arguments.key_files import ensure_encryption_key, ensure_signing_key, key_directory
 from ccf_operator.cli.arguments.key_owners import Owner, Role
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.governance import removals
 from ccf_operator.cli.governance.identity import load_certificate, load_encryption_public_key
 from ccf_operator.cli.new_network.blueprint import REFERENCES, Blueprint, InitialMember, directory_files
 from ccf_operator.cli.new_network.options import check_blueprint
@@ -29,11 +31,13 @@ async def with_keys(target: Target, blueprint: Blueprint, directory: Path, *, ge
     directories = dict(blueprint.key_directories)
     for name in [member.name for member in blueprint.members if not member.certificate]:
         role = Role.OPERATOR if members[name].is_operator else Role.MEMBER
-        owner = _earlier_owner(target, name, directory) or Owner(role=role, name=name, network=network)
+        earlier = _earlier_owner(target, name, directory)
+        owner = earlier or Owner(role=role, name=name, network=network)
         if generate or key_owners.directory_for(target, owner) in key_owners.existing(target, name):
             with key_owners.reserving(target, owner) as place:
                 members[name] = _with_keys(members[name], place)
                 directories[name] = place
+            _check_not_removed(members[name], place, is_in_directory=earlier is not None)
     complete = replace(blueprint, members=list(members.values()), key_directories=directories)
     check_blueprint(complete)
     for first, second in combinations(complete.members, 2) if generate else ():
@@ -68,6 +72,17 @@ def _earlier_owner(target: Target, name: str, directory: Path) -> Owner | None:
                 return owner
     why = f"{file} already exists, but its key is not in {key_directory(target.name)}."
     raise Failure(Exit.USAGE, why, "Restore that member's files, or choose another directory with --directory.")
+
+
+def _check_not_removed(member: InitialMember, keys: Path, *, is_in_directory: bool) -> None:
+    """Refuse the key of a removed member. Only warn if the network's directory already names that key."""
+    if member_id(member.certificate) not in removals.recorded():
+        return
+    why = f"You have voted to remove the key of {member.name} in {keys} from a service, so it may have leaked."
+    if not is_in_directory:
+        fix = "For a new key, choose another name. To use this key, name its files in the --member option of 'init'."
+        raise Failure(Exit.USAGE, why, fix)
+    warn(why)
 
 
 def _with_keys(member: InitialMember, keys: Path) -> InitialMember:

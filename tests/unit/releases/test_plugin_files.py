@@ -11,14 +11,12 @@ import pytest
 from ccf_operator.cli.arguments import key_files, key_owners, saved_keys
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.cluster.kubectl import Kubectl
-from ccf_operator.cli.drill.inventory import abandoned_drills, find_drills
+from ccf_operator.cli.drill import inventory
 from ccf_operator.cli.sessions.knowledge import read_agent_state
 from ccf_operator.cli.sessions.service_record import record_file
 from ccf_operator.member import agent_state
 from members import generate_member
 from unit.cli.kubectl_stub import stub
-from unit.cli.test_drill_inventory import KUBECTL
-from unit.cli.test_drill_inventory import cluster as cluster
 from unit.releases.released import FIXTURES, lost, read, releases_with
 
 pytestmark = pytest.mark.component
@@ -75,17 +73,13 @@ async def test_record_of_a_service_is_found_and_loses_no_value(release):
 
 
 @pytest.mark.parametrize("release", releases_with("drill.json"))
-async def test_cleanup_lists_what_a_killed_drill_has_left(release, cluster):
+async def test_record_of_a_killed_drill_is_found_and_loses_no_value(release, tmp_path, monkeypatch):
+    monkeypatch.setattr(inventory, "HEARTBEAT_SECONDS", 0)
     metadata = read(release, "drill.json")
-    cluster.add("configmap", metadata["name"], metadata=metadata)
-    cluster.add("persistentvolume", "pv-1", spec={"persistentVolumeReclaimPolicy": "Retain"})
-    cluster.add("volumesnapshotcontent", "content-1", spec={"deletionPolicy": "Retain"})
+    stub(tmp_path).put("configmaps", {"metadata": metadata})
+    kubectl = Kubectl(namespace=metadata["namespace"])
 
-    [killed] = await abandoned_drills(KUBECTL, await find_drills(KUBECTL), 1)
+    [killed] = await inventory.abandoned_drills(kubectl, await inventory.find_drills(kubectl), 1)
 
-    assert await killed.delete_all() == [
-        "Any files in s3://ledgers/twin",
-        "PersistentVolume pv-1 and its storage",
-        "VolumeSnapshotContent content-1 and its storage",
-    ]
-    assert cluster.names("configmap") == set()
+    assert metadata["labels"][inventory.LABEL] == killed.name
+    assert list(lost(json.loads(metadata["annotations"]["ccf.dev/drill-record"]), killed.record)) == []

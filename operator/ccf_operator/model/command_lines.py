@@ -18,6 +18,7 @@ KEPT_BY_FLUX = "--field-manager=ccf-admin"
 """Flux removes the fields of every manager whose name starts with `kubectl`, even those that Git does not set."""
 
 _PLACEHOLDER = re.compile(r"\{\w+\}")
+_UNDECODED_BYTE = re.compile("[\udc80-\udcff]")
 _SPECIAL_IN_DOUBLE_QUOTES = re.compile(r'["“”„$`%!\n]|\\\\|\\$')
 
 
@@ -30,7 +31,12 @@ def _quote(word: str) -> str:
     quoted = shlex.quote(word)
     if sys.platform == "win32" and quoted != word and not _SPECIAL_IN_DOUBLE_QUOTES.search(word):
         return f'"{word}"'
-    return quoted
+    return _UNDECODED_BYTE.sub(_escaped_byte, quoted)
+
+
+def _escaped_byte(found: re.Match[str]) -> str:
+    """Interrupt the single quotes to spell a byte of a path that is not UTF-8, in the syntax of bash and zsh."""
+    return f"'$'\\x{ord(found[0]) - 0xDC00:x}''"
 
 
 def kubectl_command(*words: str, namespace: str | None = None) -> str:

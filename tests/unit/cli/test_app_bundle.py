@@ -86,6 +86,7 @@ INVALID = {
     "key.js contains a private key": APP | {"src/key.js": f"const key = `{KEY}`;"},
     "json contains a private key": {"bundle.json": BUNDLE | {"modules": [MODULE | {"module": json.dumps(KEY)}]}},
     "valid endpoints": APP | {"app.json": {"endpoints": {"/": []}}},
+    "not valid UTF-8": APP | {"src/caf\udce9.js": ""},
     "line 1": APP | {"app.json": "{,"},
     "not an application": {"bundle.json": {"actions": [ACTION, {"name": "set_member"}]}},
     "unique": {"bundle.json": BUNDLE | {"modules": [MODULE, MODULE]}},

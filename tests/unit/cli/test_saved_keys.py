@@ -99,3 +99,12 @@ def test_unreadable_file_is_kept_and_does_not_block_explicit_options(content):
     assert ccf("keys save bank --cert b_cert.pem") == ccf("ack bank") == Exit.USAGE
     assert file.read_text() == content
     assert received("bank --cert a --key b --enc-key c") == ["a", "b", "c"]
+
+
+def test_path_that_is_not_utf8_is_saved_and_shown(capsys):
+    file = Path("b_cert.pem").rename("caf\udce9.pem")
+    assert ccf(f"keys save bank --cert {file} --key b_privk.pem") == Exit.DONE
+    assert received("bank") == [file.name, "b_privk.pem"]
+    capsys.readouterr()
+    ccf("keys show bank -o json")
+    assert file.samefile(json.loads(capsys.readouterr().out)["member"]["cert"])

@@ -4,19 +4,43 @@ from __future__ import annotations
 
 import os
 import re
-from contextlib import suppress
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
 from pathlib import Path
+
+from ccf_operator.cli.errors import Exit, Failure
 
 _CERTIFICATE_SUFFIXES = (".pem", ".crt", ".cer", ".cert", ".der", ".csr", ".p12", ".pfx")
 _FILE_PLACEHOLDERS = {"FILE", "DIR", "PATH"}
 _BYTES_PLACEHOLDERS = {"CMD", "DATA", "HEADER", "MEMBER"}
 """These values can contain a path, or are sent as bytes."""
 _INSTEAD_OF_FILE = {
-    "--user": "To use a user's files, specify --user-cert and --user-key.",
-    "--member": "To use a member's files, specify --cert and --key.",
+    "--user NAME": "To use a user's files, specify --user-cert and --user-key.",
+    "--member NAME": "To use a member's files, specify --cert and --key.",
+    "--data JSON": "Specify the JSON text.",
     "PROPOSAL": "Specify the ID of a proposal. To submit a file, use 'propose'.",
-    "NETWORK": "Specify the name of the CCFNetwork first.",
+    "NETWORK": "Specify the name of the CCFNetwork.",
 }
+
+
+@dataclass(frozen=True)
+class GivenValue:
+    """Holds one value of a command line. `label` names its option or argument, and `placeholder` is from --help."""
+
+    label: str
+    placeholder: str
+    text: str
+
+    @property
+    def usage(self) -> str:
+        """Return the option or argument as --help shows it."""
+        return self.label if self.label == self.placeholder else f"{self.label} {self.placeholder}"
+
+    @property
+    def takes_file(self) -> bool:
+        """Return whether the value can be a local path. The path of --prefix is in object storage."""
+        return self.label != "--prefix" and not _FILE_PLACEHOLDERS.isdisjoint(self.placeholder.split("|"))
 
 
 def is_key_file(value: str) -> bool:
@@ -32,29 +56,37 @@ def is_key_file(value: str) -> bool:
     return False
 
 
-def misplaced_file_advice(label: str, placeholder: str, value: str, *, has_manifest_option: bool) -> str | None:
-    """Return advice if the value of an option or argument is a file, although it must not be one."""
-    if _can_contain_path(label, placeholder) or not os.path.isfile(value):
-        return None
-    advice = _INSTEAD_OF_FILE.get(label, "")
-    if label == "NETWORK" and has_manifest_option:
-        advice = "To read a manifest, use -f."
-    elif placeholder == "JSON":
-        advice = "Specify the JSON text."
-    return f"{value} is a file, but {label} does not take a file. {advice}".strip()
+@contextmanager
+def explaining_misplaced_files(values: Sequence[GivenValue], *, reads_manifest: bool) -> Iterator[None]:
+    """Add advice to a failure about a name that is also a file. Such a name is valid, so it is not refused earlier."""
+    try:
+        yield
+    except Failure as failure:
+        for value in values:
+            if _is_misplaced_file(value, failure):
+                advice = _INSTEAD_OF_FILE.get(value.usage, failure.fix)
+                if value.label == "NETWORK" and reads_manifest:
+                    advice = "To read a manifest, use -f."
+                fix = f"{value.text} is a file, which is not a valid value for {value.label}. {advice}"
+                raise Failure(failure.code, failure.why, fix) from failure
+        raise
 
 
-def is_undecodable(label: str, placeholder: str, value: str) -> bool:
-    """Return whether a value has bytes that Kubernetes and CCF cannot store. A local path can have any bytes."""
-    return not _can_contain_path(label, placeholder) and not is_unicode(value)
+def _is_misplaced_file(value: GivenValue, failure: Failure) -> bool:
+    if failure.code not in (Exit.USAGE, Exit.NOT_FOUND, Exit.CLUSTER) or value.takes_file or value.text in failure.fix:
+        return False
+    is_cause = value.text in failure.why or failure.why.startswith(f"{value.label} ")
+    return is_cause and "." in value.text and os.path.isfile(value.text)
+
+
+def refuse_undecodable(values: Sequence[GivenValue]) -> None:
+    """Raise Failure if a value has bytes that Kubernetes and CCF cannot store. A local path can have any bytes."""
+    for value in values:
+        if not (is_unicode(value.text) or value.takes_file or value.placeholder in _BYTES_PLACEHOLDERS):
+            fix = "Set the encoding of your terminal or script to UTF-8."
+            raise Failure(Exit.USAGE, f"The value of {value.label} is not valid UTF-8.", fix)
 
 
 def is_unicode(text: str) -> bool:
     """Return whether Python could decode an argument or a file name. It replaces other bytes with surrogates."""
     return not re.search("[\ud800-\udfff]", text)
-
-
-def _can_contain_path(label: str, placeholder: str) -> bool:
-    if label == "--prefix":  # This path is in object storage.
-        return False
-    return placeholder in _BYTES_PLACEHOLDERS or not _FILE_PLACEHOLDERS.isdisjoint(placeholder.split("|"))

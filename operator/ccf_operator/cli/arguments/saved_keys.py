@@ -8,7 +8,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Annotated, TypeVar
 
-from pydantic import AfterValidator, BaseModel, ValidationError
+from pydantic import AfterValidator, BaseModel, PlainSerializer
 from pydantic.alias_generators import to_camel
 
 from ccf_operator.cli.arguments.key_files import config_directory, writing_to
@@ -19,7 +19,7 @@ from ccf_operator.member.durable_files import replace_file
 from ccf_operator.model.stored_formats import SAVED_KEYS, NewerFormat, StoredFormat
 
 _Record = TypeVar("_Record", bound=BaseModel)
-_AbsolutePath = Annotated[Path, AfterValidator(lambda path: path.absolute())]
+_AbsolutePath = Annotated[Path, AfterValidator(lambda path: path.absolute()), PlainSerializer(str)]
 
 
 class MemberFiles(BaseModel, alias_generator=to_camel, populate_by_name=True):
@@ -96,10 +96,10 @@ def read_record(file: Path, model: type[_Record], stored: StoredFormat) -> _Reco
     content = read_bytes(file, f"the {stored.name}")
     try:
         stored.check_json(content, str(file))
-        return model.model_validate_json(content)
+        return model.model_validate(json.loads(content))
     except NewerFormat as error:
         raise Failure(Exit.USAGE, str(error), "Until then, name your key files with options.") from error
-    except ValidationError:
+    except (ValueError, RecursionError):
         raise Failure(Exit.USAGE, f"{file} is damaged.", "Delete it. It contains no keys.") from None
 
 
@@ -110,7 +110,8 @@ async def _update(target: Target, **changes: BaseModel) -> None:
 
 
 def _write(saved: SavedKeys) -> None:
-    replace_file(_file(saved.network), saved.model_dump_json(indent=2).encode())
+    # Unlike pydantic, `json` can write and read a path that is not UTF-8.
+    replace_file(_file(saved.network), json.dumps(saved.model_dump(), indent=2).encode())
 
 
 def _read(network: dict[str, str]) -> SavedKeys:

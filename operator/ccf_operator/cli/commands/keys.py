@@ -86,7 +86,7 @@ async def show(target: Target, output: Output = Format.TEXT) -> None:
     if output is Format.TEXT:
         _print(target, saved)
     else:
-        write(saved.model_dump(mode="json", by_alias=True, include={"member", "user"}), output)
+        write(saved.model_dump(by_alias=True, include={"member", "user"}), output)
 
 
 @keys.command("forget")

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from ccf_operator.ccf.governance.actions import set_js_app
 from ccf_operator.ccf.governance.messages import Action
+from ccf_operator.cli.arguments.mistaken_values import is_unicode
 from ccf_operator.cli.arguments.user_files import check_total_size, name_of, read_bytes
 from ccf_operator.cli.governance.app_check import ReportFault, endpoints_in
 from ccf_operator.cli.governance.app_modules import possible_imports, static_imports
@@ -70,6 +71,8 @@ def _read_modules(root: Path, entries: set[str], report: ReportFault) -> dict[st
             measured |= pending
             check_total_size((root / name for name in measured), limits.PROPOSAL, f"the modules in {root}")
         name = pending.pop()
+        if not is_unicode(name):
+            raise BadInput(f"The name of {root / name} is not valid UTF-8", "Rename the file")
         if not Path(os.path.realpath(root / name)).is_relative_to(root.resolve()):
             raise BadInput(f"{root / name} links to a file outside {root}", "Replace the link with a copy of the file")
         source = modules[name] = _read(root / name)

@@ -9,6 +9,7 @@ from collections.abc import Sequence
 
 from ccf_operator.agent.options import parser
 from ccf_operator.inputs.user_text import BadInput
+from ccf_operator.runtime.signals import not_ignored
 
 
 def execute(arguments: Sequence[str]) -> int:
@@ -44,7 +45,7 @@ def main() -> None:
     if sys.platform == "win32":
         sys.exit("Error: The member agent does not run on Windows. Run it in WSL or in a Linux container.")
     # Unlike the default action, an exception also stops an external command. The loop installs its own handlers later.
-    for number in (signal.SIGTERM, signal.SIGINT):
+    for number in not_ignored("SIGTERM", "SIGINT"):
         signal.signal(number, lambda received, _frame: sys.exit(128 + received))
     if os.getpid() == 1:
         from ccf_operator.agent.init_process import continue_in_child

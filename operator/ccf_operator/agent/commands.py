@@ -7,7 +7,6 @@ import gc
 import json
 import os
 import resource
-import signal
 import sys
 from argparse import Namespace
 from collections.abc import Callable
@@ -30,6 +29,7 @@ from ccf_operator.member.agent_state import Stage, State, Stored, initial_state
 from ccf_operator.member.records import Identity
 from ccf_operator.runtime import json_log as log
 from ccf_operator.runtime.cancellation import cancel_and_wait
+from ccf_operator.runtime.signals import not_ignored
 
 _LOCK_WAIT = 1.0
 """A command that changes the state holds the lock for a moment, and so does an agent that is exiting."""
@@ -130,7 +130,7 @@ def _record_start(directory: StateDirectory, config: Configuration, stored: Stor
 
 async def _run_until_signal(agent: Agent) -> None:
     stop = asyncio.Event()
-    for number in (signal.SIGTERM, signal.SIGINT):
+    for number in not_ignored("SIGTERM", "SIGINT"):
         asyncio.get_running_loop().add_signal_handler(number, stop.set)
     task = asyncio.create_task(agent.run())
     task.add_done_callback(lambda _: stop.set())

@@ -38,10 +38,13 @@ def _adapt_to_windows() -> None:
         import logging
         import signal
 
+        from ccf_operator.runtime.signals import not_ignored
+
         for stream in (sys.stdout, sys.stderr):
             if isinstance(stream, io.TextIOWrapper):
                 stream.reconfigure(encoding=None if os.environ.get("PYTHONIOENCODING") else "utf-8", newline="\n")
-        signal.signal(signal.SIGBREAK, lambda *_: signal.raise_signal(signal.SIGINT))
+        for number in not_ignored("SIGBREAK"):
+            signal.signal(number, lambda *_: signal.raise_signal(signal.SIGINT))
         # asyncio logs a harmless traceback when it closes a connection that the peer has reset.
         logging.getLogger("asyncio").addFilter(lambda record: "_call_connection_lost" not in record.getMessage())
 

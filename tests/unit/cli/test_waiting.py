@@ -1,6 +1,10 @@
-"""Tests when `create` and `reopen` stop waiting for the operator."""
+"""Tests when `create` and `reopen` stop waiting for the operator, and which signals cancel a wait."""
 
 from __future__ import annotations
+
+import signal
+import subprocess
+import sys
 
 import pytest
 
@@ -62,3 +66,30 @@ async def test_wait_shows_the_next_step_of_the_administrator_and_times_out(tmp_p
     with pytest.raises(Failure, match="Timed out"):
         await Progress(Kubectl(), network["metadata"]["name"], console(), 0).until("the service", is_serving)
     assert "recovery approve" in capsys.readouterr().out
+
+
+SIGNALLED = """
+import asyncio, signal, sys, typer
+from ccf_operator.cli.cluster.waiting import cancelled_by_termination
+
+ignored, handled = map(int, sys.argv[1:])
+signal.signal(ignored, signal.SIG_IGN)
+signal.signal(handled, signal.SIG_DFL)
+
+async def wait():
+    with cancelled_by_termination():
+        signal.raise_signal(ignored)
+        signal.raise_signal(handled)
+        await asyncio.Event().wait()
+
+try:
+    asyncio.run(wait())
+except typer.Exit as end:
+    sys.exit(end.exit_code)
+"""
+
+
+@pytest.mark.component
+@pytest.mark.parametrize(("ignored", "handled"), [(signal.SIGHUP, signal.SIGTERM), (signal.SIGTERM, signal.SIGHUP)])
+def test_only_a_signal_that_was_not_ignored_cancels_a_wait(ignored, handled):
+    assert subprocess.call([sys.executable, "-c", SIGNALLED, str(ignored), str(handled)], timeout=60) == 128 + handled

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import signal
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
@@ -22,6 +21,7 @@ from ccf_operator.cli.display.formatting import shorten
 from ccf_operator.cli.display.status_text import paragraphs
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.model.command_lines import plugin_command
+from ccf_operator.runtime.signals import not_ignored
 
 POLL_SECONDS = 1.0
 QUIET_SECONDS = 3.0
@@ -85,8 +85,7 @@ def cancelled_by_termination() -> Iterator[None]:
             task.cancel()
 
     with suppress(NotImplementedError, RuntimeError):  # Only the main thread on Unix can handle signals.
-        for name in ("SIGTERM", "SIGHUP"):
-            number = getattr(signal, name)
+        for number in not_ignored("SIGTERM", "SIGHUP"):
             asyncio.get_running_loop().add_signal_handler(number, cancel, number)
     try:
         yield

@@ -12,6 +12,7 @@ from typing import Any
 import httpx
 import yaml
 
+from ccf_operator.cli.cluster.kubectl_preferences import environment_without_preferences
 from e2e.harness import api_reader
 
 Object = dict[str, Any]
@@ -41,8 +42,11 @@ class Kubectl:
         return Kubectl(self.program, self.kubeconfig, namespace, self.context)
 
     def environment(self) -> dict[str, str]:
-        """The environment in which kubectl and helm find the cluster."""
-        return {**os.environ, **({"KUBECONFIG": self.kubeconfig} if self.kubeconfig else {})}
+        """The environment in which kubectl and helm find the cluster, without the user's kubectl preferences."""
+        return {
+            **environment_without_preferences(self.program),
+            **({"KUBECONFIG": self.kubeconfig} if self.kubeconfig else {}),
+        }
 
     def run(self, *arguments: str, stdin: str | None = None, timeout: float = 60) -> str:
         """Run kubectl and return its output. Raises KubectlFailed with its error output."""

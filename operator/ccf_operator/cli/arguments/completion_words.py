@@ -8,6 +8,8 @@ import subprocess
 import typer
 
 from ccf_operator.cli.cluster.kubectl import Kubectl
+from ccf_operator.cli.cluster.kubectl_preferences import environment_without_preferences
+from ccf_operator.cli.errors import Failure
 from ccf_operator.model import labels
 
 LOOKUP_TIMEOUT = 5.0
@@ -56,9 +58,10 @@ def _names(ctx: typer.Context, incomplete: str, *command: str) -> list[str]:
             encoding="utf-8",
             errors="replace",
             timeout=LOOKUP_TIMEOUT,
+            env=environment_without_preferences(program),
             check=False,
         ).stdout
-    except (OSError, subprocess.TimeoutExpired):
+    except (Failure, OSError, subprocess.TimeoutExpired):
         return []
     names = [line.rpartition("/")[2] for line in output.split()]
     return [name for name in names if name.startswith(incomplete)]

@@ -14,7 +14,9 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
+from ccf_operator.cli.cluster.kubectl_preferences import environment_without_preferences
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.runtime.signals import not_ignored
 
 Object = dict[str, Any]
 
@@ -134,6 +136,7 @@ class Kubectl:
             stdout=asyncio.subprocess.PIPE,
             stderr=asyncio.subprocess.PIPE,
             limit=_LONGEST_LINE,
+            env=environment_without_preferences(program),
         )
 
 
@@ -146,8 +149,10 @@ async def _stop(process: asyncio.subprocess.Process) -> None:
             taskkill = await asyncio.create_subprocess_exec(*command, stdout=discard, stderr=discard)
             await taskkill.wait()
         process._transport.close()  # type: ignore[attr-defined]  # If taskkill failed, do not wait for those pipes.
-    elif process.returncode is None:
+    elif process.returncode is None and not_ignored("SIGTERM"):
         process.terminate()
+    elif process.returncode is None:  # A child inherits an ignored signal.
+        process.kill()
     await process.wait()
 
 

@@ -17,6 +17,7 @@ from pydantic import ValidationError
 from ccf_operator.api.decision import CCFRecoveryDecisionSpec, DecisionState
 from ccf_operator.api.durability import Durability
 from ccf_operator.api.rollout_status import Revision
+from ccf_operator.ccf.startup_log import termination_message_without_environment
 from ccf_operator.contract.layout import CCF, CURRENT, SCANNERS, SENDER, STAGE, SYNC, generation_number
 from ccf_operator.domain.helper_pods.policy import KIND_BY_TASK, POLICIES, Kind
 from ccf_operator.domain.observation import (
@@ -50,9 +51,6 @@ DRAINING_TAINTS = frozenset(
     }
 )
 """Taints that kubectl, a cluster upgrade or an autoscaler puts on a Kubernetes node that is being drained."""
-
-_MAYBE_TRUNCATED = 1024
-"""The kubelet reports the last 2048 bytes of a log, or fewer in a pod with more than six containers."""
 
 _EPOCH = datetime.fromtimestamp(0, UTC)
 _EXPANSION_FAILED = frozenset({"ControllerResizeError", "NodeResizeError"})
@@ -166,7 +164,7 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
         machine=spec.get("nodeName") or None,
         owner_uid=owner_uid(raw),
         stage=stage if report is None else staged_with(report),
-        ccf=_without_secrets(container_view(status.get("containerStatuses"), CCF), spec),
+        ccf=_without_secrets(container_view(status.get("containerStatuses"), CCF)),
         unschedulable=unschedulable,
         scanner=_scanner(status),
         sender=container_view(status.get("containerStatuses"), SENDER),
@@ -224,19 +222,14 @@ def _waits_only_for(sidecars: set[str], pod: Mapping[str, Any]) -> bool:
     return bool(unready) and unready <= sidecars and gates_pass and status.get("phase") not in FINAL_PHASES
 
 
-def _without_secrets(ccf: ContainerView, spec: Mapping[str, Any]) -> ContainerView:
-    """Remove the values of Secrets from CCF's last output, which the status quotes.
+def _without_secrets(ccf: ContainerView) -> ContainerView:
+    """Remove the environment from CCF's last output, which the status and events quote.
 
-    CCF logs its arguments and its environment at every log level, and any of them can refer to a Secret's variable.
+    This applies to every pod, because a webhook or the image can add variables that the spec does not show.
     """
-    variables = [it for one in spec.get("containers") or () if one.get("name") == CCF for it in one.get("env") or ()]
-    if ccf.terminated is None or not any("secretKeyRef" in (one.get("valueFrom") or {}) for one in variables):
+    if ccf.terminated is None:
         return ccf
-    lines = ccf.terminated.message.split("\n")
-    if len(ccf.terminated.message.encode()) >= _MAYBE_TRUNCATED:
-        del lines[0]  # It may be the end of a value.
-    marks = ("CLI args: ", "Environment: ", *(f'"{one["name"]}": ' for one in variables))
-    message = "\n".join(line for line in lines if not any(mark in line for mark in marks))
+    message = termination_message_without_environment(ccf.terminated.message)
     return replace(ccf, terminated=replace(ccf.terminated, message=message))
 
 

@@ -19,6 +19,7 @@ import yaml
 from rich.console import RenderableType
 
 from ccf_operator import __version__
+from ccf_operator.ccf.startup_log import without_environment
 from ccf_operator.cli.arguments import completion_words
 from ccf_operator.cli.arguments.options import Connectivity, NetworkName, Output, on_cluster
 from ccf_operator.cli.cluster import operator_pods
@@ -28,6 +29,7 @@ from ccf_operator.cli.cluster.network import Network, load, with_archive
 from ccf_operator.cli.cluster.node_queries import query_nodes
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import write
+from ccf_operator.cli.display.redaction import redact, redact_object
 from ccf_operator.cli.display.terminal import error_console, escape_controls, plain
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.views.screen import screen
@@ -63,11 +65,6 @@ Tail = Annotated[
     int, typer.Option("--tail", help="Number of recent lines to print for each node. Use -1 for all lines.")
 ]
 Follow = Annotated[bool, typer.Option("--follow", "-f", help="Stream new log lines.")]
-
-_PRIVATE_KEY = re.compile(r"-----BEGIN [A-Z ]*PRIVATE KEY-----.*?-----END [A-Z ]*PRIVATE KEY-----", re.DOTALL)
-_TOKEN = re.compile(r"(?i)\b(bearer\s+)[A-Za-z0-9._~+/-]{16,}=*")
-_JWT = re.compile(r"\beyJ[A-Za-z0-9_-]{10,}\.[A-Za-z0-9_-]{10,}\.[A-Za-z0-9_-]*")
-_NAMED = re.compile(r"(?i)((?:password|passwd|secret|api[_-]?key)\"?\s*[:=]\s*\"?)[^\s\",]{4,}")
 
 
 @on_cluster
@@ -112,8 +109,11 @@ async def report(
 ) -> None:
     """Collect diagnostics for a bug report in one archive.
 
-    The archive contains the network's objects with their ledger surveys, events, node and operator logs, and the nodes'
-    responses. The command does not read Secrets, and it removes private keys and tokens from everything else.
+    The archive contains the network's objects with their ledger surveys, the namespace's events, node and operator
+    logs, and the nodes' responses. The command does not read Secrets. It removes the values of environment variables
+    from the objects, and the environment and arguments that CCF logs. In other text, such as your application's log
+    lines, commands and ConfigMaps, it removes only what looks like a private key, a token or a password. Review the
+    archive before you share it.
     """
     files = await collect_report(kubectl, name, connectivity)
     file = out or Path(f"{name}-report-{datetime.now(UTC):%Y%m%dT%H%M%SZ}.tar.gz")
@@ -158,20 +158,15 @@ async def collect_report(kubectl: Kubectl, name: str, connectivity: Route) -> di
     return files
 
 
-def redact(text: str) -> str:
-    """Return the text without private keys, tokens and passwords."""
-    text = _PRIVATE_KEY.sub("[a private key was removed]", text)
-    text = _TOKEN.sub(r"\1[removed]", text)
-    text = _JWT.sub("[a token was removed]", text)
-    return _NAMED.sub(r"\1[removed]", text)
-
-
 def _readme(network: Network) -> str:
     return (
         f"This report describes CCF network {network.name} in namespace {network.namespace}.\nkubectl ccf "
-        f"{__version__} collected it at {datetime.now(UTC):%Y-%m-%d %H:%M:%S} UTC.\nSecrets were not read. Private "
-        "keys and tokens were removed.\n\nstatus.txt: the output of kubectl ccf status\nnetwork.yaml: the CCFNetwork "
-        "object\nnodes.json: the responses of each node\nversions.txt: the versions of kubectl and the API server\n"
+        f"{__version__} collected it at {datetime.now(UTC):%Y-%m-%d %H:%M:%S} UTC.\n\n"
+        "Secrets were not read. The values of environment variables were removed from the objects, and so were the\n"
+        "environment and arguments that CCF logs. In other text, such as the application's log lines, commands and\n"
+        "ConfigMaps, only what looks like a private key, a token or a password was removed.\n\n"
+        "status.txt: the output of kubectl ccf status\nnetwork.yaml: the CCFNetwork object\n"
+        "nodes.json: the responses of each node\nversions.txt: the versions of kubectl and the API server\n"
     )
 
 
@@ -228,7 +223,7 @@ async def _referring(kubectl: Kubectl, network: str, plural: str) -> str:
 def _as_yaml(*objects: Any) -> str:
     for raw in objects:
         raw["metadata"].pop("managedFields", None)
-    return yaml.safe_dump_all(objects, sort_keys=False, allow_unicode=True)
+    return yaml.safe_dump_all(map(redact_object, objects), sort_keys=False, allow_unicode=True)
 
 
 def _as_text(what: RenderableType) -> str:
@@ -244,7 +239,7 @@ def write_archive(file: Path, files: dict[str, str]) -> None:
     try:
         with create_private(file) as opened, tarfile.open(file, "w:gz", opened) as archive:
             for name, text in sorted(files.items()):
-                content = redact(text).encode()
+                content = redact(without_environment(text) if name.startswith("logs/") else text).encode()
                 entry = tarfile.TarInfo(f"{folder}/{name}")
                 entry.size, entry.mtime, entry.mode = len(content), int(time.time()), 0o600
                 archive.addfile(entry, io.BytesIO(content))

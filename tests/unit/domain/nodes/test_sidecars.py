@@ -91,3 +91,9 @@ def test_termination_is_proven_while_a_sidecar_runs_and_quotes_no_secret(output)
     pod = parsed(statuses, containers=[{"name": "ccf", "env": [TOKEN, {"name": "URL", "value": "db:$(TOKEN)"}]}])
     assert "hunter2" not in pod.ccf.terminated.message
     assert "the cause" in prove_node_termination(given.record("a"), pod, None, given.at(0), None).message
+
+
+def test_status_quotes_no_variable_that_the_pod_spec_does_not_show():
+    ended = {"exitCode": 137, "message": ENVIRONMENT}
+    pod = parsed([{"name": "ccf", "state": {"terminated": ended}}], containers=[{"name": "ccf"}])
+    assert "hunter2" not in prove_node_termination(given.record("a"), pod, None, given.at(0), None).message

@@ -178,3 +178,20 @@ def test_check_fails_for_values_that_only_the_operator_rejects(namespace, member
     assert found["manifest.network"] == "pass"
     assert found["manifest.schedule"] == found["network.settings"] == found["network.endpoints"] == "failure"
     assert "not a valid cron expression" in done.stdout
+
+
+def test_mixed_architectures_are_reported_until_the_fix_is_applied(cluster, namespace, members, personal_environment):
+    def kubectl(*words, stdin=None):
+        command = ["kubectl", *words]
+        return subprocess.run(command, input=stdin, env=personal_environment, capture_output=True, text=True)
+
+    def check(**pods):
+        manifest = yaml.safe_dump_all(objects(namespace, members[0], **pods))
+        return results(kubectl("ccf", "check", "-f", "-", "-o", "json", stdin=manifest))
+
+    for index, architecture in enumerate(("arm64", "amd64", "amd64", "amd64")):
+        kubectl("label", "node", f"{namespace}-{index}", f"kubernetes.io/arch={architecture}").check_returncode()
+
+    found = check()
+    assert found["placement.architecture"] == found["operator.architecture"] == "warning"
+    assert "placement.architecture" not in check(nodeSelector={"kubernetes.io/arch": "amd64"})

@@ -20,7 +20,7 @@ from ccf_operator.cli.cluster.operator_pods import OperatorPod
 from ccf_operator.cli.commands.check import document, report
 from ccf_operator.cli.display.terminal import plain
 from ccf_operator.cli.errors import Exit
-from ccf_operator.cli.preflight import installation, ledgers, members, placement, quota, storage
+from ccf_operator.cli.preflight import architecture, installation, ledgers, members, placement, quota, storage
 from ccf_operator.cli.preflight.admission import DryRunContext, judge_dry_run
 from ccf_operator.cli.preflight.checklist import Checklist, Section
 from ccf_operator.cli.preflight.findings import Finding, Refused, Result
@@ -309,6 +309,54 @@ def test_a_required_spread_limits_the_nodes_to_what_the_smallest_zone_allows(zon
     spec = spec_with(nodes=5, pods=pods)
     found = placement.judge_placement(spec, rendered(spec)["pod.joiner"], status_with(machines=used), machines(zones))
     assert results(found)[0] is expected
+
+
+ARCH = "kubernetes.io/arch"
+
+
+def pools(amd64, arm64):
+    """Return Kubernetes nodes of two architectures. Each argument lists their zones, as for `machines`."""
+    found = machines(amd64 + arm64)
+    for index, machine in enumerate(found):
+        machine["metadata"]["labels"][ARCH] = "amd64" if index < len(amd64) else "arm64"
+    return found
+
+
+@pytest.mark.parametrize(
+    ("cluster", "pods", "used", "expected"),
+    [
+        (pools("abc", ""), {}, "", []),
+        (pools("abc", "a"), {}, "", [WARNING]),
+        (pools("a" * 99, "a"), {}, "", [WARNING]),
+        (pools("abc", "a"), {"nodeSelector": {ARCH: "amd64"}}, "", []),
+        (pools("abc", "!"), {}, "", []),
+        (pools("abc", "!"), {"tolerations": [{"operator": "Exists"}]}, "", [WARNING]),
+        (pools("!", "abc"), {}, "", [FAILURE]),
+        (pools("", "abc"), {}, "012", [WARNING]),
+        (machines("abc"), {}, "", []),
+        (FORBIDDEN, {}, "", []),
+    ],
+)
+def test_pods_that_can_be_scheduled_on_another_architecture_are_reported(cluster, pods, used, expected):
+    pod = rendered(spec_with(pods=pods))["pod.joiner"]
+    assert results(architecture.judge_nodes(pod, status_with(machines=used), cluster)) == expected
+
+
+def test_operator_is_reported_in_a_mixed_cluster_until_it_is_kept_on_x86_64():
+    terms = {"nodeSelectorTerms": [{"matchExpressions": [{"key": ARCH, "operator": "In", "values": ["amd64"]}]}]}
+    affinity = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}
+    mixed = pools("a", "a")
+    assert results(architecture.judge_operator({"nodeName": "0"}, mixed)) == [WARNING]
+    assert results(architecture.judge_operator({"nodeSelector": {ARCH: "arm64"}}, mixed)) == [WARNING]
+    assert architecture.judge_operator({"nodeSelector": {ARCH: "amd64"}}, mixed) == []
+    assert architecture.judge_operator({"nodeName": "0", "affinity": affinity}, mixed) == []
+    assert architecture.judge_operator({}, FORBIDDEN) == []
+
+
+def test_only_a_taint_keeps_confidential_helpers_off_another_architecture():
+    pods = spec_with(pods={"nodeSelector": {ARCH: "amd64"}}).pods
+    assert results(architecture.judge_confidential_helpers(pods, pools("a", "a"))) == [WARNING]
+    assert architecture.judge_confidential_helpers(pods, pools("a", "!")) == []
 
 
 def test_the_fix_for_crowded_nodes_is_a_rebalance():

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, Object
@@ -43,6 +43,7 @@ class OperatorPod:
     shard: str = ""
     """Its shard as `INDEX/COUNT`, or empty if it manages all networks."""
     service_account: str = "default"
+    spec: Object = field(default_factory=dict, compare=False, repr=False)
 
     @property
     def user(self) -> str:
@@ -100,4 +101,5 @@ def _parse(pod: Object) -> OperatorPod:
         namespaces=tuple(env.get("CCF_OPERATOR_WATCH_NAMESPACES", "").replace(",", " ").split()),
         shard=env.get("CCF_OPERATOR_SHARD", "").strip(),
         service_account=pod["spec"].get("serviceAccountName") or "default",
+        spec=pod["spec"],
     )

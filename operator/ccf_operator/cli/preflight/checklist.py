@@ -25,7 +25,17 @@ from ccf_operator.cli.cluster.network import ARCHIVES, Archive, archive_of, from
 from ccf_operator.cli.cluster.operator_pods import OperatorPod
 from ccf_operator.cli.cluster.tolerant_reading import known_parts, read_spec, read_status
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.preflight import confidential, installation, ledgers, members, placement, quota, recovery, storage
+from ccf_operator.cli.preflight import (
+    architecture,
+    confidential,
+    installation,
+    ledgers,
+    members,
+    placement,
+    quota,
+    recovery,
+    storage,
+)
 from ccf_operator.cli.preflight.admission import DryRunContext, judge_dry_run
 from ccf_operator.cli.preflight.archive import judge_archive, judge_standby
 from ccf_operator.cli.preflight.deletion import check_protection
@@ -122,6 +132,9 @@ class Checklist:
                 installation.judge_operator(pods, space),
                 *general,
             ]
+            if not isinstance(operators, Refused):
+                machines = await self.cluster.items("nodes", "")
+                findings += architecture.judge_operator(operator.spec if operator else {}, machines)
             if own and operator is None:
                 findings += self._without_operator()
             for check, kind in _APPLIED.items():
@@ -206,6 +219,8 @@ class Checklist:
             *await self._services(network, spec, status, operator),
             *judge_mesh(admitted.get("pod.joiner")),
             *placement.judge_placement(spec, (rendered | admitted)["pod.joiner"], status, machines),
+            *architecture.judge_nodes((rendered | admitted)["pod.joiner"], status, machines),
+            *(architecture.judge_confidential_helpers(spec.pods, machines) if spec.is_confidential else ()),
             *placement.judge_evictions(status),
             *storage.judge_class(spec.storage, classes),
             *storage.judge_selinux(spec, classes),

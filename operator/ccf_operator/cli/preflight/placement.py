@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from ccf_operator.api.confidential import FIXED_ZONE
-from ccf_operator.api.pod_settings import Spread
+from ccf_operator.api.pod_settings import Pods, Spread
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.cli.cluster.kubectl import Object
@@ -35,12 +35,8 @@ def judge_placement(
     """
     if isinstance(machines, Refused):
         return [machines.finding(HOSTS), machines.finding(ZONES)]
-    inventory = HostInventory()
-    for machine in machines:
-        inventory.show({"type": "ADDED", "object": machine})
     body = pod["spec"]
-    scheduling = {"node_selector": body.get("nodeSelector") or {}, "tolerations": body.get("tolerations") or []}
-    selected = inventory.hosts_for(spec.pods.model_copy(update=scheduling)) or ()
+    selected = selected_hosts(spec.pods, body, machines)
     hosts = [one for one in selected if one.schedulable]
     if not hosts:
         message = "No Kubernetes node accepts the pods."
@@ -67,6 +63,15 @@ def judge_placement(
     elif spec.is_confidential and len(nodes_per_domain(one.domain(ZONE) for one in hosts)) < 3:
         for_zones = replace(for_zones, fix=ADD_VIRTUAL_NODES)  # A label alone does not move a pod into a zone.
     return [for_hosts, for_zones]
+
+
+def selected_hosts(pods: Pods, pod_spec: Object, machines: Sequence[Object]) -> Sequence[HostView]:
+    """Return the Kubernetes nodes that a pod selects. `pods` provides only the topology keys."""
+    inventory = HostInventory()
+    for machine in machines:
+        inventory.show({"type": "ADDED", "object": machine})
+    scheduling = {"node_selector": pod_spec.get("nodeSelector") or {}, "tolerations": pod_spec.get("tolerations") or []}
+    return inventory.hosts_for(pods.model_copy(update=scheduling)) or ()
 
 
 def _blocked_by_spread(

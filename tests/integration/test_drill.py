@@ -175,3 +175,38 @@ async def test_a_twin_with_redirections_passes_and_lists_its_retained_volumes(wo
     retained = [f"PersistentVolume {name} and its storage" for name in volumes if result["drill"] in name]
     assert result["remaining"] == retained != []
     await until_nothing_is_left(kubectl)
+
+
+@pytest.mark.parametrize("policy", [{}, {"credentialPluginPolicy": "DenyAll"}], ids=["no policy", "policy"])
+async def test_cleanup_deletes_although_the_user_prefers_interactive_deletion(kubectl, policy, tmp_path, monkeypatch):
+    defaults = [{"command": "delete", "options": [{"name": "interactive", "default": "true"}]}]
+    preference = {"apiVersion": "kubectl.config.k8s.io/v1beta1", "kind": "Preference", "defaults": defaults}
+    (tmp_path / ".kube").mkdir()
+    (tmp_path / ".kube/kuberc").write_text(json.dumps(preference | policy))
+    monkeypatch.setenv("HOME", str(tmp_path))
+    inventory = Inventory(kubectl, new_name(), 60)
+    await inventory.create(inventory.manifest("ConfigMap", inventory.name))
+
+    assert await inventory.delete_all() == []
+
+    assert await leftovers(kubectl) == []
+
+
+@pytest.mark.parametrize(
+    ("kind", "network", "expected"),
+    [
+        ("CCFArchive", "bank", "Write the archive"),
+        ("CCFArchive", "bnak", "refers to CCFNetwork bnak, which is neither"),
+        ("CCFArchiv", "bank", "The drill ignores CCFArchiv copy"),
+    ],
+)
+def test_an_archive_in_another_file_is_planned_or_reported(kubectl, kind, network, expected, tmp_path, capsys):
+    s3 = {"bucket": "backups", "endpoint": "https://127.0.0.1:1", "credentialsSecretRef": {"name": "keys"}}
+    spec = {"network": network, "destination": {"s3": s3}}
+    archive = {"apiVersion": labels.API_VERSION, "kind": kind, "metadata": {"name": "copy"}, "spec": spec}
+    (tmp_path / "archive").write_text(json.dumps(archive))
+    (tmp_path / "bank").write_text(json.dumps(minimal()))
+
+    app.run(["drill", "-f", str(tmp_path / "archive"), "-f", str(tmp_path / "bank"), *kubectl.flags])
+
+    assert expected in "".join(capsys.readouterr())

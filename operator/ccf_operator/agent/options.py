@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import re
+import sys
 from pathlib import Path
 
 from ccf_operator import __version__
@@ -25,6 +26,7 @@ def parser() -> argparse.ArgumentParser:
             "--state-dir",
             required=True,
             type=_path,
+            action=_OnePath,
             metavar="DIR",
             help="The directory for the agent's state and audit log.",
         )
@@ -35,15 +37,24 @@ def parser() -> argparse.ArgumentParser:
     draft = commands.add_parser("draft-policy", help=summary, description=summary, allow_abbrev=False)
     for one in (run, draft):
         one.add_argument("--url", required=True, help="The service's governance address: https://HOST:PORT")
-    draft.add_argument("--service-cert", type=_path, metavar="FILE", help="Refuse any service except this one.")
-    run.add_argument("--policy", required=True, type=_path, metavar="FILE", help="The policy file.")
+    draft.add_argument(
+        "--service-cert", type=_path, action=_OnePath, metavar="FILE", help="Refuse any service except this one."
+    )
+    run.add_argument("--policy", required=True, type=_path, action=_OnePath, metavar="FILE", help="The policy file.")
     run.add_argument(
         "--service-cert",
         type=_path,
+        action=_OnePath,
         metavar="FILE",
         help="The certificate of the service that you trust. Only the first start reads it.",
     )
-    run.add_argument("--cert", type=_path, metavar="FILE", help="The member's certificate. Optional in Observe mode.")
+    run.add_argument(
+        "--cert",
+        type=_path,
+        action=_OnePath,
+        metavar="FILE",
+        help="The member's certificate. Optional in Observe mode.",
+    )
     run.add_argument(
         "--previous-member",
         type=_member_id,
@@ -51,14 +62,16 @@ def parser() -> argparse.ArgumentParser:
         help="The member ID of your previous certificate. It confirms that this member's state is yours.",
     )
     signer = run.add_mutually_exclusive_group()
-    signer.add_argument("--key", type=_path, metavar="FILE", help="The member's signing key.")
+    signer.add_argument("--key", type=_path, action=_OnePath, metavar="FILE", help="The member's signing key.")
     signer.add_argument(
         "--sign-command",
         metavar="CMD",
         help="A command that hashes and signs its standard input, and prints the signature. It runs without a shell.",
     )
     decrypter = run.add_mutually_exclusive_group()
-    decrypter.add_argument("--enc-key", type=_path, metavar="FILE", help="The member's private encryption key.")
+    decrypter.add_argument(
+        "--enc-key", type=_path, action=_OnePath, metavar="FILE", help="The member's private encryption key."
+    )
     decrypter.add_argument(
         "--decrypt-command",
         metavar="CMD",
@@ -92,6 +105,15 @@ def parser() -> argparse.ArgumentParser:
             "--force", action="store_true", help="Accept CERT even if the agent's last decision suggests a mistake."
         )
     return program
+
+
+class _OnePath(argparse.Action):
+    """Stores a path, and warns if it replaces another one."""
+
+    def __call__(self, parser: object, namespace: object, values: object, option_string: str | None = None) -> None:
+        if getattr(namespace, self.dest) not in (None, values):
+            print(f"Warning: You repeated {option_string}, but the agent uses only the last value.", file=sys.stderr)
+        setattr(namespace, self.dest, values)
 
 
 def _path(text: str) -> Path:

@@ -7,6 +7,7 @@ The commands need pydantic, cryptography and httpx, which take most of the plugi
 from __future__ import annotations
 
 import pkgutil
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, ClassVar
@@ -14,6 +15,7 @@ from typing import Any, ClassVar
 import typer
 from typer.core import TyperCommand, TyperGroup
 
+from ccf_operator.cli.arguments.mistaken_values import GivenValue, explaining_misplaced_files, refuse_undecodable
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.examples import write_examples
 
@@ -25,6 +27,8 @@ _UNSET_IF_EMPTY = (
     *("--image", "--image-pull-secret", "--priority-class", "--pod-service-account"),
 )
 """Scripts pass optional variables to these options, as they do to kubectl."""
+_OVERRIDABLE = ("--namespace", "--context", "--output", "--connectivity", "--timeout")
+"""A command line can repeat these options without a warning, to override those of a shell alias."""
 
 
 @dataclass(frozen=True)
@@ -46,6 +50,19 @@ def _is_empty(value: object) -> bool:
     return any(isinstance(one, str) and not one.strip() for one in values)
 
 
+def _warn(message: str) -> None:
+    from ccf_operator.cli.display.terminal import warn  # imports rich, which --help does not need
+
+    warn(message)
+
+
+def _warn_about_dropped_values(given: list[Any]) -> None:
+    """Warn about each repeated option that takes one value. `given` has a parameter once for each occurrence."""
+    for option, count in Counter(given).items():
+        if count > 1 and not (option.multiple or option.is_flag or option.opts[0] in _OVERRIDABLE):
+            _warn(f"You specified {option.opts[0]} {count} times, but the command uses only one of the values.")
+
+
 class _Command(TyperCommand):
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Refuse most empty values, because an unset shell variable must not skip a check or select a proposal.
@@ -53,7 +70,7 @@ class _Command(TyperCommand):
         Also supply an empty NETWORK if the command line has --url and one argument too few. The parser assigns
         arguments from left to right, so it cannot skip an optional first argument.
         """
-        values, _, _ = self.make_parser(ctx).parse_args(list(args))
+        values, _, given = self.make_parser(ctx).parse_args(list(args))
         arguments = [one for one in self.params if one.param_type_name == "argument"]
         checked = [] if ctx.resilient_parsing else self.params  # Shell completion parses unfinished lines.
         if arguments and arguments[0].name == "name" and isinstance(values.get("url"), str):
@@ -70,8 +87,26 @@ class _Command(TyperCommand):
                 fix = "Specify a value. If it comes from a shell variable, check that the variable is set."
                 raise Failure(Exit.USAGE, f"The value of {label} is empty.", fix)
         remaining = super().parse_args(ctx, args)
-        ctx.params.update({option.name: option.default for option in unset})
+        _warn_about_dropped_values([parameter for parameter in given if parameter in checked])
+        for option in unset:
+            ctx.params[option.name] = option.default
+            _warn(f"The value of {option.opts[0]} is empty, so the default applies. Set it, or omit the option.")
         return remaining
+
+    def invoke(self, ctx: Any) -> Any:
+        values = list(self._text_values(ctx))
+        refuse_undecodable(values)
+        with explaining_misplaced_files(values, reads_manifest=any("--filename" in one.opts for one in self.params)):
+            return super().invoke(ctx)
+
+    def _text_values(self, ctx: Any) -> Iterator[GivenValue]:
+        for parameter in self.params:
+            placeholder = (parameter.metavar or "").strip("[].")
+            label = placeholder if parameter.param_type_name == "argument" else parameter.opts[0]
+            given = ctx.params.get(parameter.name)
+            for value in given if isinstance(given, list | tuple) else [given]:
+                if isinstance(value, str):
+                    yield GivenValue(label, placeholder, value)
 
     def format_epilog(self, ctx: Any, formatter: Any) -> None:
         write_examples(ctx, formatter)

@@ -1,4 +1,4 @@
-"""The plugin handles the empty value of an unset shell variable, and reads files from pipes."""
+"""The plugin handles the empty value of an unset shell variable and repeated options, and reads files from pipes."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from ccf_operator.agent.options import parser
 from ccf_operator.cli.app import run
 from ccf_operator.cli.arguments.options import on_cluster
 from ccf_operator.cli.arguments.user_files import read_bytes
@@ -42,22 +43,26 @@ def test_empty_value_is_refused(line, label, capsys):
 @pytest.mark.parametrize(
     "option", ["--endpoint", "--region", "--storage-account", "--service-account", "--proxy", "--proxy-secret"]
 )
-def test_empty_storage_option_counts_as_omitted(option, capsys):
+def test_empty_storage_option_counts_as_omitted_with_a_warning(option, capsys):
     Path("bank.yaml").write_text("{kind: CCFNetwork, metadata: {name: bank}, spec: {}}")
     line = shlex.split("restore bank -f bank.yaml --from s3://kept --secret keys --dry-run")
     assert run(line) == Exit.DONE
     expected = capsys.readouterr()
     assert run([*line, option, ""]) == Exit.DONE
-    assert capsys.readouterr() == expected
+    printed = capsys.readouterr()
+    assert printed.out == expected.out
+    assert f"warning: The value of {option} is empty" in printed.err
 
 
 @pytest.mark.component
 @pytest.mark.parametrize("flags", ["-n ''", "--namespace=", "--context ''", "--kubeconfig ''"])
-def test_empty_cluster_flag_counts_as_omitted(flags, capsys):
+def test_empty_cluster_flag_counts_as_omitted_with_a_warning(flags, capsys):
     assert run(["status", "missing"]) == Exit.NOT_FOUND
     expected = capsys.readouterr()
     assert run(shlex.split(f"{flags} status missing")) == Exit.NOT_FOUND
-    assert capsys.readouterr() == expected
+    warning, _, rest = capsys.readouterr().err.partition("\n")
+    assert "is empty" in warning
+    assert rest == expected.err
 
 
 @pytest.mark.component
@@ -88,3 +93,50 @@ def test_key_that_is_passed_instead_of_its_path_is_not_printed(body):
     with pytest.raises(Failure, match="PEM text") as refused:
         read_bytes(Path(f"-----BEGIN PRIVATE KEY-----\n{body}\n-----END PRIVATE KEY-----"), "the key")
     assert "c2VjcmV0" not in str(refused.value)
+
+
+RESTORE = "restore bank --from pvc://kept --dry-run"
+
+
+def write_network(file, image):
+    Path(file).write_text(f"{{kind: CCFNetwork, metadata: {{name: bank}}, spec: {{image: {image}}}}}")
+
+
+@pytest.mark.parametrize("command", ["check", "drill", "policy template", RESTORE])
+def test_every_command_reads_the_first_of_two_manifests(command, capsys):
+    write_network("bank.yaml", "first")
+    assert run(shlex.split(f"{command} -f missing.yaml -f bank.yaml")) == Exit.NOT_FOUND
+    assert "missing.yaml" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("second", "image", "warns"), [("other", "first", False), ("bank", "first", False), ("newer", "second", True)]
+)
+def test_later_manifest_replaces_only_the_same_object(second, image, warns, capsys):
+    write_network("bank", "first")
+    write_network("newer", "second")
+    Path("other").write_text("{kind: ConfigMap, metadata: {name: bank}}")
+    assert run(shlex.split(f"{RESTORE} -f bank -f {second}")) == Exit.DONE
+    printed = capsys.readouterr()
+    assert f"image: {image}" in printed.out
+    assert ("warning" in printed.err) == warns
+
+
+@pytest.mark.component
+@pytest.mark.parametrize(
+    ("line", "warns"),
+    [
+        ("attestation bank --policy a --policy=b", True),
+        ("call bank /app -d @a --data @b", True),
+        ("attestation bank --node-log a --node-log b", False),
+        ("drill bank -y -y -n a -n b", False),
+    ],
+)
+def test_repeated_option_warns_if_it_drops_a_value(line, warns, capsys):
+    run(shlex.split(line))
+    assert ("uses only one of the values" in capsys.readouterr().err) == warns
+
+
+def test_member_agent_warns_about_a_repeated_file(capsys):
+    parser().parse_args(shlex.split("run --state-dir s --url https://127.0.0.1:1 --policy a --policy b"))
+    assert "You repeated --policy" in capsys.readouterr().err

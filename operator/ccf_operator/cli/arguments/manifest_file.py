@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -14,12 +15,38 @@ from pydantic import ValidationError
 from ccf_operator.api.cel_rules import PATTERNS
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.cli.arguments.user_files import name_of, read_text, refusing_bad_input
+from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.inputs import kubectl_yaml, limits
 from ccf_operator.inputs.user_text import parse_json, pasted_text_fix
 from ccf_operator.model import labels
 
 _NOT_SPACE = re.compile(r"\S")
+
+
+def manifest_name(files: Sequence[Path]) -> str:
+    """Return the name of the manifest that these files form together, for use in messages."""
+    return " + ".join(map(name_of, files))
+
+
+def read_manifests(files: Sequence[Path], *, lenient: bool = False) -> list[dict[str, Any]]:
+    """Call `read_objects` for each file. As in `kubectl apply`, an object replaces its version in an earlier file."""
+    objects: list[dict[str, Any]] = []
+    for file in files:
+        added = read_objects(file, lenient=lenient)
+        replacements = {identity: raw for raw in added if (identity := _identity(raw))}
+        for raw in objects:
+            if (identity := _identity(raw)) and replacements.get(identity, raw) != raw:
+                warn(f"{name_of(file)} replaces the {raw['kind']} {raw['metadata']['name']} of an earlier file.")
+        objects = [raw for raw in objects if _identity(raw) not in replacements] + added
+    return objects
+
+
+def _identity(raw: dict[str, Any]) -> tuple[str, str, str] | None:
+    match raw:
+        case {"kind": str(kind), "metadata": {"name": str(name)}}:
+            return kind, str(raw["metadata"].get("namespace") or ""), name
+    return None
 
 
 def read_objects(file: Path, *, lenient: bool = False) -> list[dict[str, Any]]:

@@ -12,7 +12,7 @@ import typer
 from rich.table import Table
 
 from ccf_operator.api.backup import BackupCondition, BackupReason, CCFBackupSpec, CCFBackupStatus
-from ccf_operator.cli.arguments.manifest_file import read_objects
+from ccf_operator.cli.arguments.manifest_file import manifest_name, read_manifests
 from ccf_operator.cli.arguments.options import DryRun, NetworkName, Output, on_cluster
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.cluster.network import load
@@ -53,12 +53,13 @@ ListedLocation = Annotated[
 ]
 NewName = Annotated[str, typer.Argument(metavar="NAME", help="Name of the CCFNetwork to create.")]
 Manifest = Annotated[
-    Path,
+    list[Path],
     typer.Option(
         "--filename",
         "-f",
         metavar="FILE",
-        help="CCFNetwork manifest in YAML or JSON. The new network uses its spec and labels.",
+        help="CCFNetwork manifest in YAML or JSON. The new network uses its spec and labels. You can repeat this "
+        "option.",
     ),
 ]
 BackupName = Annotated[str, typer.Argument(metavar="BACKUP", help="Name of the CCFBackup.")]
@@ -228,12 +229,12 @@ def _selection(source: str, which: str | None, archive: bool, tx_id: str | None)
         raise Failure(Exit.USAGE, f"{tx_id!r} is not a TxID.", "Use the form VIEW.SEQNO, such as 2.345.") from None
 
 
-def _new_network(name: str, manifest: Path) -> dict[str, Any]:
-    """Return a manifest with this name, no namespace, and the spec and labels of the CCFNetwork in a file.
+def _new_network(name: str, files: list[Path]) -> dict[str, Any]:
+    """Return a manifest with this name, no namespace, and the spec and labels of the CCFNetwork in the files.
 
-    Raises Failure unless the file contains exactly one CCFNetwork.
+    Raises Failure unless the files contain exactly one CCFNetwork.
     """
-    found = [one for one in read_objects(manifest, lenient=True) if one.get("kind") == labels.KIND]
+    found = [one for one in read_manifests(files, lenient=True) if one.get("kind") == labels.KIND]
     match found:
         case [{"metadata": dict(metadata), "spec": dict(spec)}]:
             kept = {"labels": metadata["labels"]} if "labels" in metadata else {}
@@ -245,7 +246,7 @@ def _new_network(name: str, manifest: Path) -> dict[str, Any]:
             }
     raise Failure(
         Exit.USAGE,
-        f"File {manifest} does not contain exactly one CCFNetwork.",
+        f"File {manifest_name(files)} does not contain exactly one CCFNetwork.",
         "Provide the manifest of a single network.",
     )
 

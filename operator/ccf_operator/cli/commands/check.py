@@ -14,9 +14,8 @@ from rich.console import RenderableType
 from rich.text import Text
 
 from ccf_operator.cli.arguments import completion_words
-from ccf_operator.cli.arguments.manifest_file import read_objects
+from ccf_operator.cli.arguments.manifest_file import manifest_name, read_manifests
 from ccf_operator.cli.arguments.options import Connectivity, Output, on_cluster
-from ccf_operator.cli.arguments.user_files import name_of
 from ccf_operator.cli.cluster.connectivity import Route
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.display.cluster_flags import selecting, with_flags_in_text
@@ -40,12 +39,12 @@ Name = Annotated[
     ),
 ]
 File = Annotated[
-    Path | None,
+    list[Path] | None,
     typer.Option(
         *("--filename", "-f"),
         metavar="FILE",
         help="Manifest to check before you apply it. It can include the network's ConfigMaps and backup schedules. "
-        "Specify - to read the standard input.",
+        "Specify - to read the standard input. You can repeat this option.",
     ),
 ]
 AsOperator = Annotated[
@@ -83,12 +82,12 @@ async def check(
     It uses reads and server-side dry runs, and changes nothing. A check for which you lack a permission is skipped. The
     exit code is 10 if a check fails.
     """
-    objects = read_objects(filename) if filename is not None else []
+    objects = read_manifests(filename or ())
     namespace, manifest = await current_namespace(kubectl), Manifest()
-    if filename is not None:
-        manifest = parse_manifest(objects, name_of(filename), namespace, enforced=kubectl.namespace is not None)
+    if filename:
+        manifest = parse_manifest(objects, manifest_name(filename), namespace, enforced=kubectl.namespace is not None)
         if not (any(raw["metadata"]["name"] == name for raw in manifest.networks) if name else manifest.resources()):
-            raise _missing_network(manifest, name_of(filename), name)
+            raise _missing_network(manifest, manifest_name(filename), name)
     checklist = Checklist(Cluster(kubectl), manifest, datetime.now(UTC), operator_image, as_operator, connectivity)
     sections = []
     for section in await checklist.run(namespace, name, manifest.resources()):  # They can name another namespace.

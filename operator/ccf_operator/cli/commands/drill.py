@@ -21,6 +21,7 @@ from ccf_operator.cli.commands.report import collect_report, write_archive
 from ccf_operator.cli.display.cluster_flags import with_flags
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import message_console
+from ccf_operator.cli.display.redaction import redact_object
 from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.drill.consortium import new_consortium
 from ccf_operator.cli.drill.exercises import Exercises
@@ -52,9 +53,12 @@ class DrillOptions:
     """Holds the options that shape a drill."""
 
     filename: Annotated[
-        Path | None,
+        list[Path] | None,
         typer.Option(
-            "--filename", "-f", metavar="FILE", help="Manifest of the network, its schedules and its archive."
+            "--filename",
+            "-f",
+            metavar="FILE",
+            help="Manifest of the network, its schedules and its archive. You can repeat this option.",
         ),
     ] = None
     from_backup: Annotated[
@@ -201,7 +205,7 @@ async def _plan(
 async def _write_report(exercises: Exercises, steps: Sequence[Step]) -> str | None:
     name = exercises.inventory.name
     summary = {"steps": [step.document() for step in steps], "network": exercises.network()}
-    files, file = {"drill.json": json.dumps(summary, indent=1)}, Path(f"{name}-report.tar.gz")
+    files, file = {"drill.json": json.dumps(redact_object(summary), indent=1)}, Path(f"{name}-report.tar.gz")
     with suppress(Failure, KubectlFailed):  # The network may not exist.
         files |= await collect_report(exercises.inventory.kubectl, name, exercises.route)
     try:

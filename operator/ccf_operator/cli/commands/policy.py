@@ -11,9 +11,8 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.versions.releases import ASSUMED
 from ccf_operator.ccf.versions.settings import version_problem
 from ccf_operator.cli.arguments import completion_words
-from ccf_operator.cli.arguments.manifest_file import parse_spec, read_objects
+from ccf_operator.cli.arguments.manifest_file import manifest_name, parse_spec, read_manifests
 from ccf_operator.cli.arguments.options import on_cluster
-from ccf_operator.cli.arguments.user_files import name_of
 from ccf_operator.cli.arguments.version_option import supported_version
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.cluster.network import load
@@ -37,12 +36,12 @@ Name = Annotated[
     ),
 ]
 File = Annotated[
-    Path | None,
+    list[Path] | None,
     typer.Option(
         *("--filename", "-f"),
         metavar="FILE",
         help="Read the network from this manifest, and do not contact the cluster. Specify - to read the standard "
-        "input.",
+        "input. You can repeat this option.",
     ),
 ]
 Version = Annotated[
@@ -65,7 +64,7 @@ async def template(kubectl: Kubectl, name: Name = None, filename: File = None, c
     the environment variables or the log level.
     """
     wanted = supported_version(ccf_version) if ccf_version is not None else None
-    if filename is not None:
+    if filename:
         name, raw = _from_manifest(filename, name)
         spec, status = parse_spec(raw, name, Exit.USAGE, "Correct the manifest."), NetworkStatus()
     elif name is not None:
@@ -105,10 +104,10 @@ async def template(kubectl: Kubectl, name: Name = None, filename: File = None, c
         )
 
 
-def _from_manifest(file: Path, name: str | None) -> tuple[str, Any]:
+def _from_manifest(files: list[Path], name: str | None) -> tuple[str, Any]:
     """Return the name and the raw spec of the selected network. Raises Failure unless exactly one matches."""
-    source = name_of(file)
-    networks = parse_manifest(read_objects(file, lenient=True), source, "default", enforced=False).networks
+    source = manifest_name(files)
+    networks = parse_manifest(read_manifests(files, lenient=True), source, "default", enforced=False).networks
     matching = [one for one in networks if name in (None, one["metadata"]["name"])]
     if len(matching) == 1:
         return matching[0]["metadata"]["name"], matching[0].get("spec")

@@ -1,7 +1,7 @@
 """`python -m e2e.bench.power_cut [--size 1GB] [--files 20000]`: compare recoveries after a power cut during a scrub.
 
 It recovers an empty ledger, a large one, and one of many small files. All hosts lose power, and boot with no ledger
-file cached and with slow disks. It needs real CCF, the local test cluster, cgroup v1, and space for four ledgers.
+file cached and with slow disks. It needs real CCF, the local test cluster, and space for four ledgers.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ from e2e.bench.generated_ledger import CHUNK, Shape, generated_ledger
 from e2e.bench.milestones import Milestone, address, first_status, first_where
 from e2e.bench.recorder import Recorder, WatchEvent
 from e2e.bench.setup import Marks, Setup
-from e2e.cluster import cgroups
+from e2e.cluster import cgroups, disk_limits
 from e2e.cluster.layout import CGROUP, machines
 from e2e.harness.environment import Environment, NotReady
 from e2e.harness.network import Network
@@ -81,13 +81,13 @@ class _CountingSetup(Setup):
 
     async def _open(self, nodes: Sequence[str]) -> None:
         await super()._open(nodes)
-        self.read.extend(cgroups.bytes_read(machine.cgroup) for machine in machines())
+        self.read.extend(disk_limits.bytes_read(machine.cgroup) for machine in machines())
 
 
 def measure(environment: Environment, shapes: Sequence[Shape], runs: int) -> Iterator[str]:
     """Yield a line for each recovery, and for each shape the ratio of its median to that of the empty ledger."""
-    if not cgroups.can_limit_devices() or not os.environ.get("CCF_IMAGE"):
-        raise NotReady("this benchmark needs real CCF in CCF_IMAGE, and the blkio controller of cgroup v1")
+    if not disk_limits.are_available() or not os.environ.get("CCF_IMAGE"):
+        raise NotReady("this benchmark needs real CCF in CCF_IMAGE, and the cgroup controller io (v2) or blkio (v1)")
     results: dict[Shape, list[Result]] = {shape: [] for shape in (EMPTY, *shapes)}
     for shape, found in results.items():
         cached = generated_ledger(shape)

@@ -5,8 +5,11 @@ from __future__ import annotations
 import hashlib
 import io
 import json
+import platform
 import tarfile
 from pathlib import Path
+
+from e2e.cluster.layout import ARCHITECTURES
 
 
 def write_program_image(archive: Path, name: str, program: Path) -> None:
@@ -15,7 +18,7 @@ def write_program_image(archive: Path, name: str, program: Path) -> None:
     layer_digest = hashlib.sha256(layer).hexdigest()
     config = json.dumps(
         {
-            "architecture": "amd64",
+            "architecture": ARCHITECTURES[platform.machine()],
             "os": "linux",
             "config": {"Entrypoint": [f"/{program.name}"]},
             "rootfs": {"type": "layers", "diff_ids": [f"sha256:{layer_digest}"]},

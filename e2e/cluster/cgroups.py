@@ -13,17 +13,30 @@ from e2e.cluster.layout import CGROUP
 from e2e.cluster.say import ClusterError
 
 _MOUNT = Path("/sys/fs/cgroup")
-_BLOCK_IO = _MOUNT / "blkio"
-_NEEDED = ("cpuset", "cpu", "memory", "pids")
+_REQUIRED = ("cpuset", "cpu", "memory", "pids")
+# A kubelet also requires hugetlb if the host has it. Disk limits use io.
+_DELEGATED = (*_REQUIRED, "hugetlb", "io")
 
 
-def _unified() -> bool:
+def is_unified() -> bool:
+    """Return whether the host uses cgroup v2."""
     return (_MOUNT / "cgroup.controllers").exists()
+
+
+def offered_controllers() -> list[str]:
+    if is_unified():
+        return (_MOUNT / "cgroup.controllers").read_text().split()
+    return [tasks.parent.name for tasks in _MOUNT.glob("*/tasks")]
+
+
+def missing_controllers() -> list[str]:
+    """Return the controllers that a kubelet requires and the host lacks."""
+    return [controller for controller in _REQUIRED if controller not in offered_controllers()]
 
 
 def _hierarchies() -> list[Path]:
     """Return the hierarchies in which the cluster's groups must exist."""
-    if _unified():
+    if is_unified():
         return [_MOUNT]
     found = [path for path in _MOUNT.iterdir() if path.is_dir() and (path / "tasks").exists()]
     return sorted({path.resolve() for path in found})
@@ -35,9 +48,9 @@ def _places(group: str) -> list[Path]:
     return sorted({root / group for root in roots if (root / group).is_dir()})
 
 
-def _tracking_root() -> Path:
-    """Return the hierarchy that is used to list the processes of a group."""
-    return _MOUNT if _unified() else _MOUNT / "pids"
+def directory(group: str, hierarchy: str = "pids") -> Path:
+    """Return a group's directory. `hierarchy` applies only to v1, where the default one lists all processes."""
+    return _MOUNT / group if is_unified() else _MOUNT / hierarchy / group
 
 
 def create(group: str) -> None:
@@ -45,71 +58,49 @@ def create(group: str) -> None:
     for root in _hierarchies():
         path = root
         for part in group.split("/"):
-            if _unified():
+            if is_unified():
                 _delegate(path)
             path = path / part
             path.mkdir(exist_ok=True)
             _inherit_cpuset(path)
-        if _unified():
+        if is_unified():
             _delegate(path)
 
 
 def _delegate(path: Path) -> None:
     offered = (path / "cgroup.controllers").read_text().split()
-    for controller in _NEEDED:
-        if controller in offered:
-            with suppress(OSError):
-                (path / "cgroup.subtree_control").write_text(f"+{controller}")
+    wanted = " ".join(f"+{controller}" for controller in _DELEGATED if controller in offered)
+    try:
+        (path / "cgroup.subtree_control").write_text(wanted)
+    except OSError as error:
+        raise ClusterError(
+            f"The cgroup controllers cannot be enabled in {path}: {error.strerror}. If this is a container, use its "
+            "host or a virtual machine instead."
+        ) from error
 
 
 def _inherit_cpuset(path: Path) -> None:
     """Copy the parent's cpuset. In cgroup v1, a new cpuset is empty and accepts no process."""
     for name in ("cpuset.cpus", "cpuset.mems"):
         file = path / name
-        if not _unified() and file.exists() and not file.read_text().strip():
+        if not is_unified() and file.exists() and not file.read_text().strip():
             file.write_text((path.parent / name).read_text())
 
 
 def enter_command(group: str) -> str:
     """Create a leaf group, and return a shell command that moves the shell into it."""
-    path = _tracking_root() / group
+    path = directory(group)
     path.mkdir(parents=True, exist_ok=True)
     return f"echo $$ > {path}/cgroup.procs"
 
 
-def can_limit_devices() -> bool:
-    """Return whether the host has the `blkio` controller of version 1."""
-    return (_BLOCK_IO / "blkio.throttle.read_bps_device").exists()
-
-
-def share_limits_command(group: str) -> str:
-    """Return a shell command, for a private mount namespace, that applies a group's device limits to all descendants.
-
-    Child groups do not inherit these limits. Hiding the hierarchy keeps runc from moving containers to such groups.
-    """
-    return f"echo $$ > {_BLOCK_IO / group}/cgroup.procs && umount {_BLOCK_IO}"
-
-
-def limit_device(group: str, device: str, bytes_per_second: int) -> None:
-    """Limit a group's reads, and separately its synced writes. The kernel's background writes stay unlimited."""
-    for direction in ("read", "write"):
-        (_BLOCK_IO / group / f"blkio.throttle.{direction}_bps_device").write_text(f"{device} {bytes_per_second}")
-
-
-def bytes_read(group: str) -> int:
-    """Return how many bytes a group has read from the devices on which it is limited."""
-    limited = (_BLOCK_IO / group / "blkio.throttle.read_bps_device").read_text().split()[::2]
-    rows = map(str.split, (_BLOCK_IO / group / "blkio.throttle.io_service_bytes").read_text().splitlines())
-    return sum(int(row[2]) for row in rows if row[0] in limited and row[1] == "Read")
-
-
 def processes(group: str) -> list[int]:
     """Process ids in the group and below."""
-    root = _tracking_root() / group
+    root = directory(group)
     found: list[int] = []
-    for directory, _, _ in os.walk(root):
+    for below, _, _ in os.walk(root):
         with suppress(OSError):
-            found += [int(line) for line in (Path(directory) / "cgroup.procs").read_text().split()]
+            found += [int(line) for line in (Path(below) / "cgroup.procs").read_text().split()]
     return found
 
 
@@ -117,8 +108,8 @@ def processes_with(pid: int) -> list[int]:
     """All process ids in the group of one process."""
     for line in Path(f"/proc/{pid}/cgroup").read_text().splitlines():
         _, controllers, path = line.split(":", 2)
-        if controllers == ("" if _unified() else "pids"):
-            return [int(one) for one in (_tracking_root() / path.lstrip("/") / "cgroup.procs").read_text().split()]
+        if controllers == ("" if is_unified() else "pids"):
+            return [int(one) for one in (directory(path.lstrip("/")) / "cgroup.procs").read_text().split()]
     raise ClusterError(f"process {pid} is in no control group")
 
 
@@ -147,10 +138,10 @@ def kill_all(group: str, *, first: tuple[int, ...] = ()) -> None:
 def remove(group: str) -> None:
     """Remove the group and its children from every hierarchy. Their processes must have exited."""
     for place in _places(group):
-        for directory, _, _ in os.walk(place, topdown=False):
+        for below, _, _ in os.walk(place, topdown=False):
             for _ in range(100):
                 try:
-                    Path(directory).rmdir()
+                    Path(below).rmdir()
                     break
                 except FileNotFoundError:
                     break

@@ -9,19 +9,22 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from e2e.cluster import csi, faults, images, lifecycle, machine, network, pki, volumes
+from e2e.cluster import csi, faults, images, lifecycle, machine, network, pki, prerequisites, volumes
 from e2e.cluster.api import administrator
 from e2e.cluster.binaries import cluster_binaries
 from e2e.cluster.layout import EXT4_STORAGE_CLASS
 from e2e.cluster.say import ClusterError, say
 
 _TOOLS = ("kubectl", "helm")
+_TEST_TOOLS = {"go": prerequisites.go, "npm": prerequisites.npm}
 
 
 def main(arguments: Sequence[str]) -> int:
     try:
         if arguments and arguments[0] in _TOOLS:
             _run_tool(arguments[0], arguments[1:])
+        os.umask(0o022)  # Containers run as other users, and sudo keeps a stricter umask.
+        os.environ["PATH"] += ":/usr/sbin:/sbin"  # On Debian, `su` and `sudo env PATH=…` omit these.
         _run(_parser().parse_args(arguments))
     except ClusterError as error:
         print(f"cluster: {error}", file=sys.stderr)
@@ -36,6 +39,8 @@ def _run_tool(tool: str, arguments: Sequence[str]) -> None:
 
 def _run(parsed: argparse.Namespace) -> None:
     match parsed.command:
+        case "check":
+            prerequisites.ensure(*(_TEST_TOOLS[name] for name in parsed.tool))
         case "up":
             lifecycle.up()
         case "down":
@@ -172,6 +177,8 @@ def _files(parsed: argparse.Namespace, directory: Path) -> None:
 def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="cluster", description="A real Kubernetes cluster on this machine.")
     commands = parser.add_subparsers(dest="command", required=True)
+    check = commands.add_parser("check", help="check this computer, and install the missing Debian packages")
+    check.add_argument("--tool", action="append", default=[], choices=_TEST_TOOLS, help="also require this program")
     commands.add_parser("up", help="bring the cluster up, or back to health")
     commands.add_parser("down", help="remove the cluster completely")
     commands.add_parser("status", help="show which components are running")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -45,6 +46,12 @@ def attempt(command: Sequence[str | Path], *, stdin: str | None = None) -> bool:
         return subprocess.run(words, input=data, check=False, capture_output=True).returncode == 0
     except FileNotFoundError:
         return False
+
+
+def version_in(text: str) -> tuple[int, ...]:
+    """Return the first version number in a program's output, such as (1, 6, 20). It is empty if there is none."""
+    found = re.search(r"\d+(\.\d+)+", text)
+    return tuple(int(part) for part in found[0].split(".")) if found else ()
 
 
 def inside(*command: str | Path) -> list[str]:

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import json
+import platform
 from pathlib import Path
 
 from e2e.cluster import pki
-from e2e.cluster.commands import inside, run
+from e2e.cluster.commands import inside, run, version_in
 from e2e.cluster.daemons import Daemon
 from e2e.cluster.files import put
 from e2e.cluster.layout import (
@@ -162,9 +163,18 @@ def _write_corefile() -> Path:
     )
 
 
+def _proxy_mode(binaries: Path) -> str:
+    """Return nftables if Kubernetes, the kernel and nft all support that mode."""
+    has_nftables = (
+        version_in(run([binaries / "kube-proxy", "--version"])) >= (1, 31)
+        and version_in(platform.release()) >= (5, 13)
+        and version_in(run(["nft", "--version"])) >= (1, 0, 1)
+    )
+    return "nftables" if has_nftables else "iptables"
+
+
 def _write_proxy_config(binaries: Path) -> Path:
-    minor = int(run([binaries / "kube-proxy", "--version"]).split(".")[1])
-    mode = "nftables" if minor >= 31 else "iptables"  # The nftables mode is alpha before Kubernetes 1.31.
+    mode = _proxy_mode(binaries)
     config = {
         "apiVersion": "kubeproxy.config.k8s.io/v1alpha1",
         "kind": "KubeProxyConfiguration",

@@ -62,7 +62,7 @@ class Daemon:
                 stderr=log,
                 cwd="/",
                 start_new_session=True,
-                env={**os.environ, **GO_GC_SETTINGS},
+                env={**os.environ, **GO_GC_SETTINGS, "NO_PROXY": "*"},  # The namespace has no route to a proxy.
             )
         self._record.write_text(json.dumps({"pid": process.pid, "started": _start_time(process.pid)}))
 

@@ -22,13 +22,15 @@ from e2e.cluster.commands import attempt, run
 from e2e.cluster.layout import Machine, cache_directory, machines
 from e2e.cluster.say import ClusterError, say
 
+# The release does not follow the host, whose Python can be too old for the operator, as on Ubuntu 22.04.
+_BASE_RELEASE = "bookworm"
 # usr-is-merged replaces a package that depends on all of Perl. It requires a merged /usr, which the hook sets up.
 _BASE_PACKAGES = ("usr-is-merged", "ca-certificates", "python3", "python3-pip", "python3-venv", "python-is-python3")
 _BASE_HOOKS = "/usr/share/mmdebstrap/hooks/merged-usr"
 _BASE_NAME = "localhost/ccf-operator-base"
 _ARCHIVES_KEPT = 3
 _BUILD_TRIES = 4
-_AUTHORITIES = Path("/etc/ssl/certs/ca-certificates.crt")
+AUTHORITIES = Path("/etc/ssl/certs/ca-certificates.crt")
 _PIP_FILES = ("/etc/pip.conf", "~/.pip/pip.conf", "~/.config/pip/pip.conf")
 _PIP_SETTINGS = ("index-url", "extra-index-url", "trusted-host", "proxy", "timeout", "default-timeout", "retries")
 
@@ -146,11 +148,11 @@ def _run_build(command: list[str | Path]) -> None:
 def _build(full_name: str, context: Path, dockerfile: Path, arguments: Mapping[str, str], archive: Path) -> None:
     with tempfile.TemporaryDirectory() as scratch:
         pip = Path(scratch) / "pip.conf"
-        pip.write_text(_pip_configuration(os.environ))
+        pip.write_text(pip_configuration(os.environ))
         command = _bud(full_name, "--layers", "--pull-never")
         command += ["--volume", f"{pip}:/etc/pip.conf:ro"]
-        if _AUTHORITIES.exists():
-            command += ["--volume", f"{_AUTHORITIES}:{_AUTHORITIES}:ro"]
+        if AUTHORITIES.exists():
+            command += ["--volume", f"{AUTHORITIES}:{AUTHORITIES}:ro"]
         ignore = dockerfile.with_name(f"{dockerfile.name}.dockerignore")
         if ignore.exists():
             command += ["--ignorefile", ignore]
@@ -167,23 +169,16 @@ def _push(full_name: str, archive: Path) -> None:
     partial.rename(archive)
 
 
-def _release() -> dict[str, str]:
-    lines = Path("/etc/os-release").read_text().splitlines()
-    return {key: value.strip('"') for key, _, value in (line.partition("=") for line in lines)}
-
-
 def _base_command() -> list[str]:
-    release = _release()
-    components = "main,universe" if release.get("ID") == "ubuntu" else "main"
     left_out = [f"--dpkgopt=path-exclude=/usr/share/{name}/*" for name in ("doc", "man", "locale", "info")]
     return [
         "mmdebstrap",
         "--variant=minbase",
         f"--hook-dir={_BASE_HOOKS}",
         f"--include={','.join(_BASE_PACKAGES)}",
-        f"--components={components}",
+        f"--keyring={debian.KEYRING}",
         *left_out,
-        release["VERSION_CODENAME"],
+        _BASE_RELEASE,
     ]
 
 
@@ -206,7 +201,7 @@ def _ensure_base() -> None:
         _run_build(_bud(name, scratch))
 
 
-def _pip_configuration(environment: Mapping[str, str]) -> str:
+def pip_configuration(environment: Mapping[str, str]) -> str:
     """Return a pip.conf with the host's index settings. Environment variables override pip's files."""
     parser = configparser.RawConfigParser()
     parser.read([os.path.expanduser(file) for file in _PIP_FILES])
@@ -217,7 +212,7 @@ def _pip_configuration(environment: Mapping[str, str]) -> str:
             found[key] = environment[variable]
     lines = [f"{key} = {value}" for key, value in found.items()]
     # Debian protects its system Python packages from pip, which is unnecessary inside an image.
-    lines += ["break-system-packages = true", f"cert = {_AUTHORITIES}"]
+    lines += ["break-system-packages = true", f"cert = {AUTHORITIES}"]
     return "\n".join(["[global]", *lines, ""])
 
 

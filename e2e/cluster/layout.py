@@ -13,6 +13,9 @@ from pathlib import Path
 SOURCE = Path(__file__).resolve().parent
 REPOSITORY = SOURCE.parent.parent
 
+ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
+"""The name that images use for each architecture of the host."""
+
 NETNS = "ccf-e2e"
 VETH_OUTSIDE = "ccfe2e0"
 VETH_INSIDE = "ccfe2e1"

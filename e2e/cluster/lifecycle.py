@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import fcntl
-import os
 import shutil
 import signal
 from collections.abc import Iterator, Sequence
@@ -16,12 +15,14 @@ from e2e.cluster import (
     cgroups,
     containers,
     control_plane,
-    debian,
+    disk_limits,
     etcd_backups,
+    kernel_settings,
     machine,
     network,
     objects,
     pki,
+    prerequisites,
     volumes,
 )
 from e2e.cluster.api import Api, Object, administrator, wait_until
@@ -47,8 +48,7 @@ def up() -> None:
 
     A cluster that runs another version of Kubernetes is replaced.
     """
-    _require_root()
-    debian.ensure_packages()
+    prerequisites.ensure()
     binaries = cluster_binaries()
     with one_at_a_time():
         if _control_plane_runs() and running_binaries().resolve() == binaries.resolve():
@@ -66,7 +66,7 @@ def up() -> None:
 
 def down() -> None:
     """Remove every process, mount, namespace, link, route, rule, control group and file of the cluster."""
-    _require_root()
+    prerequisites.require(prerequisites.root)
     with one_at_a_time():
         _remove()
     Path("/run/ccf-e2e.lock").unlink(missing_ok=True)
@@ -78,8 +78,8 @@ def start_machines(chosen: Sequence[Machine], disk_speed: int | None = None) -> 
 
     `disk_speed` limits each of their `ext4` volumes to that many bytes per second, until the next power cut.
     """
-    if disk_speed is not None and not cgroups.can_limit_devices():
-        raise ClusterError("limiting the disks requires the blkio controller of cgroup v1")
+    if disk_speed is not None and not disk_limits.are_available():
+        raise ClusterError("limiting the disks requires the cgroup controller io (v2) or blkio (v1)")
     binaries = running_binaries().readlink()
     api = administrator()
 
@@ -148,11 +148,6 @@ def _running(pid: int | None) -> str:
     return "not running" if pid is None else f"running ({pid})"
 
 
-def _require_root() -> None:
-    if os.geteuid() != 0:
-        raise ClusterError("this needs root: it makes a network namespace, mounts and control groups")
-
-
 def _control_plane_runs() -> bool:
     return all(daemon.pid is not None for daemon in (control_plane.ETCD, control_plane.API_SERVER))
 
@@ -163,6 +158,7 @@ def _start(binaries: Path) -> None:
     running_binaries().symlink_to(binaries.absolute())
     pki.make_all()
     pki.write_kubeconfig(pki.ADMINISTRATOR, pki.administrator_kubeconfig())
+    kernel_settings.prepare()
     network.create()
     control_plane.start_api_server(binaries)
     with ThreadPoolExecutor(len(machines())) as pool:
@@ -263,6 +259,7 @@ def _remove() -> None:
     cgroups.kill_all(CGROUP)
     cgroups.remove(CGROUP)
     network.destroy()
+    kernel_settings.restore()
     _unmount_below(state_directory())
     machine.remove_private_directories()
     if state_directory().exists():

@@ -7,7 +7,7 @@ import shutil
 import uuid
 from pathlib import Path
 
-from e2e.cluster import cgroups, debian, network, pki
+from e2e.cluster import cgroups, debian, disk_limits, network, pki
 from e2e.cluster.commands import attempt, inside, run
 from e2e.cluster.daemons import Daemon
 from e2e.cluster.disks import Disk, wait_until_detached
@@ -51,7 +51,7 @@ def power_on(machine: Machine, *, has_disk_limit: bool = False) -> None:
     cgroups.create(machine.cgroup)
     script = _boot_script(machine)
     if has_disk_limit:
-        script = f"{cgroups.share_limits_command(machine.cgroup)} && {script}"
+        script = f"{disk_limits.share_command(machine.cgroup)} && {script}"
     containerd(machine).start(
         inside("unshare", "--mount", "--propagation", "private", "sh", "-c", script),
         _daemon_group(machine),
@@ -137,7 +137,7 @@ def mount_disks(machine: Machine, bytes_per_second: int | None = None) -> None:
     for disk in _created_disks(machine):
         disk.mount(process)
         if bytes_per_second is not None:
-            cgroups.limit_device(machine.cgroup, disk.device(), bytes_per_second)
+            disk_limits.limit(machine.cgroup, disk.device(), bytes_per_second)
 
 
 def trim(machine: Machine, mount_point: Path) -> None:
@@ -208,7 +208,7 @@ def _write_containerd_config(machine: Machine) -> Path:
         cni / "10-bridge.conflist",
         json.dumps(
             {
-                "cniVersion": "1.0.0",
+                "cniVersion": "0.4.0",  # The plugins of Ubuntu 22.04 support no later version.
                 "name": "pods",
                 "plugins": [
                     {
@@ -236,6 +236,10 @@ root = "{machine.directory}/containerd"
 state = "{machine.directory}/containerd-state"
 disabled_plugins = ["io.containerd.internal.v1.opt", "io.containerd.snapshotter.v1.btrfs",
   "io.containerd.snapshotter.v1.zfs", "io.containerd.snapshotter.v1.devmapper", "io.containerd.snapshotter.v1.aufs"]
+# By default, containerd 2 reads the host's drop-in files, and replaces the NRI socket of the host's containerd.
+imports = []
+[plugins."io.containerd.nri.v1.nri"]
+  disable = true
 [grpc]
   address = "{machine.containerd_socket}"
 [plugins."io.containerd.grpc.v1.cri"]

@@ -27,7 +27,6 @@ from e2e.cluster.layout import (
     Machine,
     machines,
 )
-from e2e.cluster.say import ClusterError
 
 _TABLE = "ccf_faults"
 
@@ -59,8 +58,6 @@ def exists() -> bool:
 
 def create() -> None:
     """Create the namespace, the link, the routes and the empty fault table."""
-    _refuse_foreign_routes()
-    attempt(["modprobe", "-qa", "br_netfilter", "overlay", "nf_conntrack"])
     run(["ip", "netns", "add", NETNS])
     run(["ip", "link", "add", VETH_OUTSIDE, "type", "veth", "peer", "name", VETH_INSIDE, "netns", NETNS])
     run(["ip", "address", "add", f"{HOST_ADDRESS}/{LINK_PREFIX}", "dev", VETH_OUTSIDE])
@@ -85,11 +82,11 @@ def destroy() -> None:
     attempt(["ip", "link", "delete", VETH_OUTSIDE])
 
 
-def _refuse_foreign_routes() -> None:
-    for target in (POD_RANGE, SERVICE_RANGE, f"{HOST_ADDRESS}/{LINK_PREFIX}"):
-        route = run(["ip", "route", "show", "root", target]).strip()
-        if route and VETH_OUTSIDE not in route:
-            raise ClusterError(f"this machine already routes {target}: {route}")
+def foreign_routes() -> list[str]:
+    """Return the host's routes into the cluster's address ranges that the cluster did not add."""
+    ranges = (POD_RANGE, SERVICE_RANGE, f"{HOST_ADDRESS}/{LINK_PREFIX}")
+    routes = [route for target in ranges for route in run(["ip", "route", "show", "root", target]).splitlines()]
+    return [route.strip() for route in routes if VETH_OUTSIDE not in route]
 
 
 def partition(ones: Iterable[str], others: Iterable[str], namespace: str) -> None:

@@ -1,4 +1,4 @@
-"""A power cut discards the writes that have not reached a disk, and only those."""
+"""Power cuts and speed limits on real loop devices. `make demo-vm` also runs these tests on cgroup v2."""
 
 from __future__ import annotations
 
@@ -8,7 +8,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from e2e.cluster import debian
+import pytest
+
+from e2e.cluster import cgroups, debian, disk_limits
 from e2e.cluster.disks import Disk, wait_until_detached
 
 
@@ -45,3 +47,27 @@ def test_power_cut_loses_unsynced_writes_and_keeps_synced_and_synchronous_ones(t
         assert (root / "ledger").read_bytes().rstrip(b"\0") == b"synced"
         assert (root / "synchronous" / "ledger").read_text() == "written"
         assert not (root / "unsynced").exists() or (root / "unsynced").read_text() == ""
+
+
+@pytest.fixture
+def group() -> Iterator[str]:
+    name = f"ccf-disk-test-{os.getpid()}"
+    cgroups.create(name)
+    yield name
+    cgroups.remove(name)
+
+
+def test_limited_group_counts_what_its_descendants_read(tmp_path: Path, group: str) -> None:
+    if not disk_limits.are_available():
+        pytest.skip("the kernel cannot limit the speed of disks")
+    disk, size = Disk(tmp_path / "01"), 2**20
+    disk.create()
+    with mounted(disk) as process:
+        ledger = disk.root(process) / "ledger"
+        ledger.write_bytes(bytes(size))
+        disk_limits.limit(group, disk.device(), 10 * size)
+        enter = f"{cgroups.enter_command(f'{group}/pod')} && {disk_limits.share_command(group)}"
+        read = f"dd if={ledger} of=/dev/null bs=64k iflag=direct"
+        subprocess.run(["unshare", "--mount", "sh", "-c", f"{enter} && {read}"], check=True)
+
+        assert size <= disk_limits.bytes_read(group) < 2 * size

@@ -1,0 +1,47 @@
+"""Limits the speed at which a control group uses a disk: with `io.max` in cgroup v2, and with `blkio` in v1."""
+
+from __future__ import annotations
+
+import re
+
+from e2e.cluster import cgroups
+
+
+def are_available() -> bool:
+    """Return whether the host has the controller for these limits."""
+    if cgroups.is_unified():
+        return "io" in cgroups.offered_controllers()
+    return (cgroups.directory("", "blkio") / "blkio.throttle.read_bps_device").exists()
+
+
+def share_command(group: str) -> str:
+    """Return a shell command, for a private mount namespace, that applies a group's limits to all descendants.
+
+    Only v1 needs it, because child groups do not inherit the limits there. Hiding the hierarchy keeps runc from moving
+    containers to such groups.
+    """
+    if cgroups.is_unified():
+        return "true"
+    return f"echo $$ > {cgroups.directory(group, 'blkio')}/cgroup.procs && umount {cgroups.directory('', 'blkio')}"
+
+
+def limit(group: str, device: str, bytes_per_second: int) -> None:
+    """Limit a group's reads, and separately its writes. In v1, the kernel's background writes stay unlimited."""
+    directory = cgroups.directory(group, "blkio")
+    if cgroups.is_unified():
+        (directory / "io.max").write_text(f"{device} rbps={bytes_per_second} wbps={bytes_per_second}")
+        return
+    for direction in ("read", "write"):
+        (directory / f"blkio.throttle.{direction}_bps_device").write_text(f"{device} {bytes_per_second}")
+
+
+def bytes_read(group: str) -> int:
+    """Return how many bytes a group has read from the devices on which it is limited."""
+    if cgroups.is_unified():
+        limits, statistics, counter = "io.max", "io.stat", "rbytes="
+    else:
+        limits, statistics, counter = "blkio.throttle.read_bps_device", "blkio.throttle.io_service_bytes", "Read "
+    directory = cgroups.directory(group, "blkio")
+    devices = [line.split()[0] for line in (directory / limits).read_text().splitlines()]
+    counts = re.findall(rf"(\d+:\d+) {counter}(\d+)", (directory / statistics).read_text())
+    return sum(int(count) for device, count in counts if device in devices)

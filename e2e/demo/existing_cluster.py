@@ -64,10 +64,11 @@ def install(target: Target, variables: Mapping[str, str], screen: Screen, say: S
     operator = _cluster_wide_operator(kubectl)
     _check_crd_version(kubectl)
     helm = manifests.find_helm()
-    ccf = images.plan(images.CCF, target, variables)
+    nodes = _visible_nodes(kubectl)
+    ccf = images.plan(images.CCF, target, variables, nodes)
     objects = []
     if operator is None:
-        image = images.plan(images.OPERATOR, target, variables)
+        image = images.plan(images.OPERATOR, target, variables, nodes)
         objects = [_namespace(OPERATOR_NAMESPACE), *_render_operator(helm, kubectl, image.reference, variables)]
         images.provide(image, say)
     else:
@@ -131,6 +132,16 @@ def _check_storage_class(kubectl: Kubectl, name: str | None) -> None:
         raise NotReady(f"StorageClass {name} does not exist. {available}")
     if not name and not any(annotations.get(DEFAULT_CLASS) == "true" for annotations in classes.values()):
         raise NotReady(f"The cluster has no default StorageClass. {available}")
+
+
+def _visible_nodes(kubectl: Kubectl) -> list[Object]:
+    """Return the Kubernetes nodes. The demo does not require the permission to list them."""
+    try:
+        return _items(kubectl, "nodes")
+    except KubectlFailed as problem:
+        if "Forbidden" not in str(problem):
+            raise
+        return []
 
 
 def _other_operators(kubectl: Kubectl) -> list[Object]:

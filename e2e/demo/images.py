@@ -10,13 +10,14 @@ import shlex
 import shutil
 import subprocess
 import tempfile
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
 from e2e.cluster import build_context
 from e2e.demo.consent import Target
 from e2e.harness.environment import ROOT, NotReady, Say
+from e2e.harness.kubectl import Object
 
 BUILDERS = ("docker", "podman", "buildah")
 
@@ -47,12 +48,13 @@ class Image:
         """Return a sentence for the prompt."""
         if not self.build:
             return f"Use the image {self.reference}."
+        repository = self.reference.rpartition(":")[0]
         delivery = f"load it with {self.loader[0]}" if self.loader else "push it"
-        return f"Build the image {self.reference} with {self.build[0]}, and {delivery}."
+        return f"Build the image {repository} for the cluster's architecture with {self.build[0]}, and {delivery}."
 
 
-def plan(source: Source, target: Target, variables: Mapping[str, str]) -> Image:
-    """Decide how the cluster gets an image, without running anything. Raises NotReady if there is no way."""
+def plan(source: Source, target: Target, variables: Mapping[str, str], nodes: Sequence[Object] = ()) -> Image:
+    """Decide how the Kubernetes `nodes` get an image, without running anything. Raises NotReady if there is no way."""
     if named := variables.get(source.variable):
         if source is OPERATOR and ":" not in named.rpartition("/")[2]:
             raise NotReady(f"{source.variable}={named} must include a tag or a digest.")
@@ -61,14 +63,13 @@ def plan(source: Source, target: Target, variables: Mapping[str, str]) -> Image:
     loader = () if registry else _loader(source, target)
     builder = _builder(source, variables)
     options = shlex.split(variables.get("DEMO_BUILD_OPTIONS", ""))
+    if not any(option.startswith(("--platform", "--arch")) for option in options):
+        options.append(f"--platform=linux/{_architecture(source, nodes)}")
     if source is CCF and variables.get("CCF_VERSION"):
         options.append(f"--build-arg=CCF_VERSION={variables['CCF_VERSION']}")
     # The tag depends on the content, so that a Kubernetes node never reuses an outdated image from its cache.
     digest = build_context.digest(ROOT, source.dockerfile, {"options": shlex.join(options)})
     reference = f"{registry or 'localhost'}/{source.name}:demo-{digest[:12]}"
-    ignore_file = source.dockerfile.with_name("Dockerfile.dockerignore")
-    if builder != "docker" and ignore_file.exists():  # Docker finds this file automatically.
-        options.append(f"--ignorefile={ignore_file}")
     verb = "bud" if builder == "buildah" else "build"
     return Image(reference, (builder, verb, *options, f"--file={source.dockerfile}", f"--tag={reference}"), loader)
 
@@ -93,6 +94,22 @@ def provide(image: Image, say: Say) -> None:
         else:
             _run(builder, "save", "--output", archive, image.reference)
         _run(*image.loader, archive)
+
+
+def _architecture(source: Source, nodes: Sequence[Object]) -> str:
+    """Return the architecture of the Kubernetes nodes that accept the demo's pods, or CCF's if no node is known."""
+    usable = [node for node in nodes if _accepts_pods(node)] or nodes
+    found = sorted({node["status"]["nodeInfo"]["architecture"] for node in usable} - {""})
+    if len(found) > 1:
+        raise NotReady(
+            f"The demo builds the {source.name} image for one architecture, but the cluster has {' and '.join(found)} "
+            f"nodes. Set {source.variable} to an image that supports all of them, or use another cluster."
+        )
+    return found[0] if found else "amd64"
+
+
+def _accepts_pods(node: Object) -> bool:
+    return all(taint["effect"] == "PreferNoSchedule" for taint in node["spec"].get("taints", []))
 
 
 def _loader(source: Source, target: Target) -> tuple[str, ...]:

@@ -32,8 +32,13 @@ def inspection(kubectl: Kubectl, name: str, operator: tuple[str, str]) -> list[H
     if directory and directory not in os.environ.get("PATH", "").split(os.pathsep):
         setup.append(f"export PATH={shlex.quote(directory)}:$PATH")
     prefix = _command(kubectl)
+    hints = []
+    if kubectl.kubeconfig and _runs_with_sudo():
+        hints.append(Hint("Only root can use the local test cluster, so start a root shell:", ["sudo -s"]))
+    if setup:
+        hints.append(Hint("Set up your shell in this directory:", setup))
     return [
-        *([Hint("Set up your shell in this directory:", setup)] if setup else []),
+        *hints,
         Hint(
             "Inspect the network, its events, its status and the operator's log:",
             [
@@ -78,18 +83,26 @@ def removal(kubectl: Kubectl) -> list[Hint]:
     if kubectl.context:
         return [Hint("Remove what the demo created:", [f"make demo-clean KUBE_CONTEXT={shlex.quote(kubectl.context)}"])]
     return [
-        Hint(f"Remove namespace {kubectl.namespace}, with the network and its PVCs:", ["make demo-clean"]),
-        Hint("Remove the local test cluster:", ["make cluster-down"]),
+        Hint(f"Remove namespace {kubectl.namespace}, with the network and its PVCs:", [_as_root("make demo-clean")]),
+        Hint("Remove the local test cluster:", [_as_root("make cluster-down")]),
     ]
 
 
 def after_failed_start() -> list[Hint]:
     """Return the options that you have if the local test cluster could not be prepared."""
     return [
-        Hint("Retry. The demo reuses what it has already built:", ["make demo"]),
+        Hint("Retry. The demo reuses what it has already built:", [_as_root("make demo")]),
         Hint("Run the demo on the current context of your kubeconfig instead:", ["make demo CLUSTER=existing"]),
-        Hint("Remove the local test cluster:", ["make cluster-down"]),
+        Hint("Remove the local test cluster:", [_as_root("make cluster-down")]),
     ]
+
+
+def _runs_with_sudo() -> bool:
+    return "SUDO_USER" in os.environ
+
+
+def _as_root(command: str) -> str:
+    return f'sudo env "PATH=$PATH" {command}' if _runs_with_sudo() else command
 
 
 def _command(kubectl: Kubectl) -> str:

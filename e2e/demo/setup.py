@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import argparse
 import os
-import shutil
 import subprocess
 import sys
 from collections.abc import Iterator, Mapping, Sequence
@@ -14,12 +13,13 @@ from subprocess import SubprocessError
 
 from rich.console import Console
 
-from e2e.cluster.binaries import binaries_directory
+from e2e.cluster.say import ClusterError
 from e2e.demo import existing_cluster, keys, manifests, next_steps
 from e2e.demo.agent_pods import AgentPods
 from e2e.demo.cleanup import clean
 from e2e.demo.consent import NotConfirmed, select_target
 from e2e.demo.next_steps import Hint
+from e2e.demo.prerequisites import reason_for_existing_cluster
 from e2e.demo.scenario import Lost, Scenario
 from e2e.demo.screen import Screen
 from e2e.demo.status_diff import Tone, next_step_lines
@@ -37,7 +37,17 @@ PREPARATION_HEARTBEAT = 30.0
 """Seconds between progress lines while the cluster is prepared. The build tools also print their own progress."""
 BUILD = ROOT / "build" / "demo"
 
-EXPECTED_ERRORS = (NotReady, Stuck, Lost, NeverHappened, KubectlFailed, SubprocessError, RuntimeError, OSError)
+EXPECTED_ERRORS = (
+    ClusterError,
+    NotReady,
+    Stuck,
+    Lost,
+    NeverHappened,
+    KubectlFailed,
+    SubprocessError,
+    RuntimeError,
+    OSError,
+)
 """Errors that stop the demo with a message instead of a traceback."""
 
 
@@ -68,28 +78,11 @@ def main(arguments: Sequence[str]) -> int:
     return 0
 
 
-def requests_existing_cluster(variables: Mapping[str, str]) -> bool:
-    """Return whether the variables select a kubeconfig context. Raises NotReady if they are invalid."""
-    chosen = variables.get("CLUSTER")
-    names_context = bool(variables.get("KUBE_CONTEXT") or variables.get("CONFIRM_CONTEXT"))
-    if not chosen:
-        return names_context
-    if chosen not in ("own", "existing"):
-        raise NotReady(f"CLUSTER={chosen} is not valid. Use CLUSTER=existing or CLUSTER=own.")
-    if chosen == "own" and names_context:
-        raise NotReady("You cannot combine CLUSTER=own with KUBE_CONTEXT or CONFIRM_CONTEXT.")
-    return chosen == "existing"
-
-
 def describe_ccf(variables: Mapping[str, str]) -> str:
     """Return a sentence about what the nodes run, given the environment variables that select it."""
     if image := variables.get("CCF_IMAGE"):
         return f"The nodes run the image {image}."
     return f"CCF is simulated. The nodes run tests/simulator as CCF {variables.get('CCF_VERSION') or DEFAULT}."
-
-
-def _can_create_cluster() -> bool:
-    return os.geteuid() == 0 and (shutil.which("go") is not None or binaries_directory().is_dir())
 
 
 def _console() -> Console:
@@ -143,12 +136,10 @@ class Demo:
         self._show(self._hints)
 
     def _uses_existing_cluster(self) -> bool:
-        if requests_existing_cluster(os.environ):
-            return True
-        if os.environ.get("CLUSTER") == "own" or _can_create_cluster():
-            return False
-        self._screen.text("A local test cluster requires root and Go, so the demo uses your kubeconfig instead.")
-        return True
+        reason = reason_for_existing_cluster(os.environ)
+        if reason is not None:
+            self._screen.text(reason)
+        return reason is not None
 
     def _prepare_own(self) -> tuple[AgentPods, existing_cluster.OperatorName]:
         self._hints = next_steps.after_failed_start()

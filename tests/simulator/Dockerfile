@@ -15,8 +15,10 @@ RUN awk '/^[a-z]/ { keep = /^(cffi|cryptography|h11|pycparser|quickjs-ng)==/ } k
     python3 -m pip install --no-cache-dir --disable-pip-version-check --root-user-action ignore --only-binary :all: \
       --require-hashes --no-deps --target /opt/ccf-simulator --requirement /build/requirements.lock
 COPY tests/simulator/*.py tests/simulator/js_generic /opt/ccf-simulator/simulator/
-RUN python3 -m compileall -q /opt/ccf-simulator
-COPY --chmod=755 tests/simulator/js_generic /opt/ccf/bin/js_generic
+# The file modes must not depend on the checkout. COPY can set them only with BuildKit.
+RUN chmod -R u=rwX,go=rX /opt/ccf-simulator/simulator && \
+    python3 -m compileall -q /opt/ccf-simulator && \
+    install -D -m 755 /opt/ccf-simulator/simulator/js_generic /opt/ccf/bin/js_generic
 # The binary is named cchost in CCF 6 and earlier.
 RUN ln -s js_generic /opt/ccf/bin/cchost
 ARG CCF_VERSION=7.0.24

@@ -8,10 +8,12 @@ import os
 
 import pytest
 
-from e2e.demo import images, setup
+from e2e.cluster.say import ClusterError
+from e2e.demo import images, next_steps, prerequisites, setup
 from e2e.demo.consent import NotConfirmed, confirm, select_target
 from e2e.demo.status_diff import Tone, next_step_lines
 from e2e.harness.environment import NotReady
+from e2e.harness.kubectl import Kubectl
 from tooling.demo.screens import Page, plain
 
 SERVER = "https://cluster.invalid:6443"
@@ -77,13 +79,13 @@ def test_approval_is_the_word_yes_or_the_name_of_the_context(stubs, monkeypatch)
     [({}, False), ({"CLUSTER": "own"}, False), ({"CLUSTER": "existing"}, True), ({"KUBE_CONTEXT": "a"}, True)],
 )
 def test_variables_select_the_cluster(variables, existing) -> None:
-    assert setup.requests_existing_cluster(variables) is existing
+    assert prerequisites.requests_existing_cluster(variables) is existing
 
 
 @pytest.mark.parametrize("variables", [{"CLUSTER": "kind"}, {"CLUSTER": "own", "KUBE_CONTEXT": "a"}])
 def test_an_invalid_selection_is_refused(variables) -> None:
-    with pytest.raises(NotReady):
-        setup.requests_existing_cluster(variables)
+    with pytest.raises(ClusterError):
+        prerequisites.requests_existing_cluster(variables)
 
 
 @pytest.mark.parametrize(("builder", "save"), [("docker", "save"), ("podman", "save"), ("buildah", "push")])
@@ -113,6 +115,50 @@ def test_other_clusters_need_a_registry_or_a_named_image(stubs) -> None:
     images.provide(image, print)
     assert image.reference.startswith("registry.invalid/me/ccf-simulator:")
     assert calls()[-1] == ["docker", "push", image.reference]
+
+
+def node(architecture, *effects):
+    taints = [{"effect": effect} for effect in effects]
+    return {"spec": {"taints": taints}, "status": {"nodeInfo": {"architecture": architecture}}}
+
+
+@pytest.mark.parametrize(
+    ("nodes", "options", "platform"),
+    [
+        ([node("amd64")], "", "linux/amd64"),
+        ([node("arm64")], "", "linux/arm64"),
+        ([node("arm64"), node("amd64", "NoSchedule")], "", "linux/arm64"),
+        ([node("arm64", "NoSchedule")], "", "linux/arm64"),
+        ([], "", "linux/amd64"),
+        ([node("arm64"), node("amd64")], "--platform=linux/amd64,linux/arm64", "linux/amd64,linux/arm64"),
+    ],
+)
+def test_images_are_built_for_the_nodes_that_can_run_the_demo(nodes, options, platform, stubs) -> None:
+    stubs("kind-dev", "docker", "kind")
+    image = images.plan(images.OPERATOR, select_target({}, "ccf-demo"), {"DEMO_BUILD_OPTIONS": options}, nodes)
+    assert [word for word in image.build if "--platform" in word] == [f"--platform={platform}"]
+
+
+def test_mixed_architectures_need_a_named_image(stubs) -> None:
+    stubs("kind-dev", "docker", "kind")
+    target, nodes = select_target({}, "ccf-demo"), [node("amd64"), node("arm64", "PreferNoSchedule")]
+    with pytest.raises(NotReady, match=r"amd64 and arm64.*CCF_IMAGE"):
+        images.plan(images.CCF, target, {}, nodes)
+    assert images.plan(images.CCF, target, {"CCF_IMAGE": "app:1"}, nodes).reference == "app:1"
+
+
+def test_without_root_and_helm_the_first_check_names_both_ways_to_continue(stubs, monkeypatch) -> None:
+    stubs("kind-dev")
+    monkeypatch.setattr(os, "geteuid", lambda: 1000)
+    with pytest.raises(ClusterError, match=r"(?s)sudo.*: helm$"):
+        prerequisites.check({})
+
+
+def test_after_sudo_the_suggested_commands_use_sudo(monkeypatch) -> None:
+    monkeypatch.setenv("SUDO_USER", "user")
+    kubectl = Kubectl("kubectl", "kubeconfig", "ccf-demo")
+    hints = [next_steps.inspection(kubectl, "bank", ("a", "b"))[0], *next_steps.removal(kubectl)]
+    assert {command.split()[0] for hint in hints for command in hint.commands} == {"sudo"}
 
 
 def test_a_command_in_the_next_step_can_be_pasted() -> None:

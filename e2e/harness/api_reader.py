@@ -15,6 +15,8 @@ from typing import Any
 
 import httpx
 
+from ccf_operator.cli.cluster.kubectl_preferences import environment_without_preferences
+
 CORE, APPS, CCF = "api/v1", "apis/apps/v1", "apis/ccf.dev/v1alpha1"
 API_PREFIXES = {
     "applications": "apis/argoproj.io/v1alpha1",
@@ -62,7 +64,8 @@ def connection(program: str, kubeconfig: str | None, flags: tuple[str, ...] = ()
     # The shell stops the proxy when its standard input closes, which happens even if this process is killed. The shell
     # must survive Ctrl-C to do that, because a background command ignores that signal.
     supervised = ["sh", "-c", 'trap "" INT QUIT; "$@" & read -r _; kill $!', "sh", *command]
-    proxy = subprocess.Popen(supervised, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+    environment = environment_without_preferences(program)
+    proxy = subprocess.Popen(supervised, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=environment)
 
     def stop() -> None:
         proxy.communicate()

@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 
 from ccf_operator.cli.arguments.key_files import ensure_encryption_key, ensure_signing_key, key_directory
-from ccf_operator.cli.errors import Exit
+from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import confirmation
 from contract.real_nodes import EXECUTABLE, RealSandbox
 from contract.sandbox import Sandbox
-from contract.url_members import Members, save
+from contract.url_members import Members, save, write_signature
 from members import generate_member
 from pages import ROOT
 
@@ -174,9 +174,54 @@ async def test_holder_of_the_removed_key_votes_for_another_members_new_key(membe
     assert json.loads(members.out)["user"] == new | {"cert": None, "key": None}
 
 
+async def prepare_carol(members, who):
+    return (await members.read(f"prepare user add bank carol --cert {who}_cert.pem --out {who}-add"))["user"]
+
+
+async def test_members_who_prepare_on_one_computer_propose_the_same_key(members):
+    first = await prepare_carol(members, "alice")
+    assert await prepare_carol(members, "bob") == first
+    [action] = (await members.read("user add bank carol --dry-run"))["actions"]
+    assert action["args"]["cert"] == read(first["cert"])
+
+
+async def test_retry_after_a_failed_send_keeps_the_key(members, monkeypatch):
+    async def fail(*_):
+        raise Failure(Exit.UNREACHABLE, "The connection was lost.", "Retry.")
+
+    with monkeypatch.context() as outage:
+        outage.setattr(confirmation, "deliver", fail)
+        assert await members.attempt("alice", "user add bank carol") == Exit.UNREACHABLE
+    [key] = stored_keys()
+    assert read((await add_carol(members))["key"]) == key
+
+
+async def test_prepared_key_that_other_computers_admitted_and_removed_is_replaced(members, monkeypatch, tmp_path):
+    leaked = await prepare_carol(members, "alice")
+    write_signature("alice", "alice-add")
+    with monkeypatch.context() as elsewhere:
+        elsewhere.setenv("XDG_CONFIG_HOME", str(tmp_path / "elsewhere"))
+        await members.read("finish bank alice-add --signature alice-add.sig")
+        for who in ("alice", "bob"):
+            assert await members.sign(who, "user add bank carol") == ["ballot"]
+        await agree(members, "user remove bank carol")
+        await erase_accepted_proposal(members)
+    assert (await prepare_carol(members, "bob"))["userId"] != leaked["userId"]
+
+
+async def test_old_certificate_that_is_restored_over_a_prepared_one_is_replaced(members):
+    save((await prepare_carol(members, "alice"))["cert"], DAVE.certificate_pem)
+    assert read((await add_carol(members))["cert"]) != DAVE.certificate_pem
+
+
+async def test_name_of_a_file_is_a_valid_name_with_an_explicit_certificate(members):
+    await agree(members, "user add bank dave_cert.pem --user-cert dave_cert.pem")
+
+
 async def test_declined_or_failed_command_keeps_the_prepared_key(members):
     prepare = "prepare user add bank carol --cert alice_cert.pem --out add"
     key = read((await members.read(prepare))["user"]["key"])
+    await erase_accepted_proposal(members)  # The next command needs a new key.
     assert await members.run(prepare) == Exit.USAGE
     assert await members.run("user add bank carol --cert alice_cert.pem --key alice_key.pem") == Exit.DECLINED
     assert stored_keys() == {key}

@@ -43,6 +43,8 @@ class Owner(BaseModel):
     role: Role
     name: str
     network: dict[str, str] = {}
+    origin: str = ""
+    """For a generated user, a digest of its certificate and of the service's resolved proposals at that time."""
 
     def __str__(self) -> str:
         place = ", ".join(f"{field} {value}" for field, value in self.network.items() if value)
@@ -124,7 +126,8 @@ def locked(target: Target) -> AbstractContextManager[None]:
 def vacate(target: Target, owner: Owner) -> Path:
     """Return a directory in which the owner has no signing key. Call this inside `locked`."""
     directory = directory_for(target, owner)
-    if _owner(directory, owner.name) not in (None, owner):  # Other networks can share a key that has no record.
+    previous = _owner(directory, owner.name)
+    if previous is not None and not previous.network:  # Other networks can share a key that has no record.
         directory = _subdirectory(target, owner)
     if _owner(directory, owner.name) is not None:
         retired = key_files.retire_signing_key(directory, owner.name)

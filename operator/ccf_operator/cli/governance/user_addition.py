@@ -1,7 +1,8 @@
 """Selects the certificate that `user add` proposes, and keeps the user's files.
 
 Members can remove a user without this computer taking part, and CCF's API does not list removed users. Any stored
-certificate that is neither a user nor in an open proposal may therefore have leaked, and gets replaced.
+certificate that is neither a user nor in an open proposal may therefore have leaked. It gets replaced, unless the
+service has resolved no proposal since the key was generated, as between `prepare` and `finish`.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from ccf_operator.ccf.governance.parsing import UserRow
 from ccf_operator.ccf.states import VotingState
 from ccf_operator.cli.arguments import key_files, key_owners, saved_keys
 from ccf_operator.cli.arguments.mistaken_values import is_key_file
-from ccf_operator.cli.arguments.target import Target
+from ccf_operator.cli.arguments.target import Target, digest
 from ccf_operator.cli.display.terminal import note, warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import consortium, participants, removals
@@ -70,7 +71,7 @@ class UserAddition:
         """Return the action, or why none is needed. This writes no file."""
         listed = await proposals(session)  # If a proposal is accepted between the two reads, both contain its user.
         users = await participants.users(session)
-        pem = self._certificate or self._known_certificate(session, users, listed) or self._generate()
+        pem = self._certificate or self._known_certificate(session, users, listed) or self._unused(session, listed)
         self._certificate = pem
         if pem == self._stored:
             key_owners.report_reuse(self._files.public.parent, self._name)
@@ -158,6 +159,17 @@ class UserAddition:
                 f"with --user-cert. To see the proposal, run: {session.access.command('proposals')}",
             )
 
+    def _unused(self, session: Session, listed: list[Proposed]) -> str:
+        """Return a certificate that the service has never admitted: the stored one, or a new one."""
+        recorded = key_owners.existing(self._target, self._name).get(self._files.public.parent)
+        if self._stored is not None and recorded is not None:
+            is_unused = recorded.origin == _origin(self._stored, session, listed)
+            if is_unused and member_id(self._stored) not in removals.recorded():
+                return self._stored
+        pem = self._generate()
+        self._owner = self._owner.model_copy(update={"origin": _origin(pem, session, listed)})
+        return pem
+
     def _generate(self) -> str:
         if self._stored is not None:
             warn(
@@ -176,6 +188,12 @@ class UserAddition:
         if default is None or (files != self._files and default.cert == self._files.public):
             await saved_keys.save_user(self._target, files.public, files.private)
             note(f"Saved {self._name} as your default user for {self._target.label}.")
+
+
+def _origin(pem: str, session: Session, listed: list[Proposed]) -> str:
+    """Return a digest that changes whenever a proposal resolves, because CCF always keeps the last resolved one."""
+    resolved = sorted(proposal.proposal_id for proposal in listed if proposal.state != VotingState.OPEN)
+    return digest([member_id(pem), session.expected.key, resolved])
 
 
 def _removed_ids(listed: list[Proposed]) -> set[str]:

@@ -73,6 +73,8 @@ class NodeOrder:
     """The CCF versions of the other live nodes."""
     fills_vacancy: bool = False
     """Whether the node joins a service that has fewer healthy nodes than the spec requests."""
+    slows_identity_retries: bool = True
+    """Whether the operator's default for `identityHistoryFetch.retryInterval` applies, as it does from 0.5.0."""
 
     @property
     def hands_over(self) -> bool:

@@ -219,6 +219,30 @@ async def test_pod_and_config_map_rendered_differently_by_two_operators_are_not_
     assert has_outdated_spec(after, after.status.nodes[0]), "one of another name takes its place"
 
 
+@pytest.mark.parametrize("command", [Command.JOIN, Command.START])
+@pytest.mark.parametrize("left", ["configmaps", "pods"])
+async def test_node_with_the_retry_interval_of_0_4_0_gets_its_missing_object(left, command, monkeypatch) -> None:
+    server, of = ApiServer(), plan_node(command, ccfVersion="7.0.24")
+    [record] = of.status.nodes
+
+    def digests() -> dict[str, str]:
+        return {path: made["metadata"]["annotations"][labels.CONFIG_DIGEST] for path, made in server.objects.items()}
+
+    with monkeypatch.context() as released:
+        released.setattr("ccf_operator.render.ccf_config._identity_history_fetch", lambda _: {})
+        assert not await create(server, of, of.spec)
+    assert "identity_history_fetch" not in str(server.objects)
+    before = digests()
+    server.objects = {path: one for path, one in server.objects.items() if left in path}
+    gateway = Gateway(server)
+    upgraded = Executor(gateway, Platform("operator:2"), OperatorMember(gateway.get_secret))
+    observed = observation(of.status, spec=of.spec, pods=(await observe(server, of)).pods)
+
+    assert not await upgraded.execute((CreateNode(record.name),), {}, observed, of.status)
+
+    assert digests() == before
+
+
 async def test_config_map_of_an_earlier_operator_without_a_config_digest_is_accepted() -> None:
     server, of = ApiServer(refuses={"pods"}), plan_node(Command.JOIN)
     await create(server, of, of.spec)

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import re
 
+from ccf_operator.ccf.failure_log import refused_attestation, suggests_full_disk
+
 REMOVED = "[removed]"
 
 _MAYBE_TRUNCATED = 1024
@@ -51,7 +53,8 @@ def termination_message_without_environment(message: str) -> str:
     first, line_break, rest = message.partition("\n")
     starts_mid_line = len(message.encode()) >= _MAYBE_TRUNCATED and not _RECORD.match(first)
     is_one_long_error = line_break and not rest and not first.endswith(_VALUE_ENDINGS)
-    if starts_mid_line and not is_one_long_error:
+    is_known_failure = suggests_full_disk(first) or refused_attestation(first) is not None
+    if starts_mid_line and not (is_one_long_error or is_known_failure):
         return without_environment(rest)
     return without_environment(message)
 

@@ -48,3 +48,17 @@ def test_json_log_stays_valid():
 def test_termination_message_loses_the_middle_of_a_value_but_keeps_a_long_error():
     assert termination_message_without_environment("~" * 1024) == ""
     assert termination_message_without_environment("x" * 2000 + " failed\n").endswith(" failed\n")
+
+
+@pytest.mark.parametrize("ending", ["", '"}'], ids=["text", "json"])
+@pytest.mark.parametrize("cause", ["No space left on device", "InvalidQuote"])
+def test_termination_message_keeps_a_cause_whose_line_starts_before_it(cause, ending):
+    message = f"iled: {cause}{ending}\nStack trace:\n" + "  #1: frame\n" * 160
+    assert termination_message_without_environment(message) == message
+
+
+@each_format
+def test_termination_message_that_is_cut_at_both_ends_keeps_no_value(log):
+    rest = log[log.index("~", log.index("Environment")) :]
+    for end in range(len(rest)):
+        assert "~" not in termination_message_without_environment("~" * 1024 + rest[:end])

@@ -7,6 +7,7 @@ import errno
 import io
 import json
 import os
+import signal
 import socket
 import subprocess
 import sys
@@ -305,3 +306,23 @@ def test_a_closed_pipe_is_not_reported_as_a_disk_failure(directory, monkeypatch,
         patch.setattr(sys, "stdout", SimpleNamespace(write=write))
         assert execute(["status", f"--state-dir={directory.path}"]) == 1
     assert capsys.readouterr().err == ""
+
+
+SIGNAL_REPORTER = """
+import signal
+from ccf_operator.agent import __main__, commands
+
+async def report(agent):
+    print("handler:", repr(signal.getsignal(signal.SIGINT)), flush=True)
+
+commands.Agent.run = report
+signal.signal(signal.SIGINT, signal.SIG_IGN)
+__main__.main()
+"""
+
+
+@pytest.mark.component
+def test_signal_that_the_caller_ignores_stays_ignored_while_the_agent_runs(agent):
+    command = [sys.executable, "-c", SIGNAL_REPORTER, *agent.arguments]
+    done = subprocess.run(command, env={"PYTHONPATH": str(SOURCE)}, capture_output=True, text=True, check=True)
+    assert f"handler: {signal.SIG_IGN!r}" in done.stdout

@@ -1,10 +1,18 @@
-# Run `make help` to list the targets. `make test` and the local test cluster require Debian or Ubuntu, Python 3.11, Go
-# and root. `make check`, and `make demo` on an existing cluster, require neither Go nor root.
+# Run `make help` to list the targets. `make test` and the local test cluster require root, and what
+# docs/get-started/requirements.md lists. `make check`, and `make demo` on an existing cluster, require neither Go nor root.
 SHELL := bash
 .DELETE_ON_ERROR:
-.PHONY: help check lock test test-slow test-extended list-extended binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all e2e-gitops bench bench-ledger bench-fresh-ledger bench-power-cut bench-lost-host bench-reader bench-rollout bench-backup bench-archive bench-durability soak fuzz demo demo-clean cluster cluster-down plugin release install-manifest crd docs docs-site clean
+.PHONY: help check prerequisites lock test test-slow test-extended list-extended binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all e2e-gitops bench bench-ledger bench-fresh-ledger bench-power-cut bench-lost-host bench-reader bench-rollout bench-backup bench-archive bench-durability soak fuzz demo demo-clean demo-vm cluster cluster-down plugin release install-manifest crd docs docs-site clean
 
-PYTHON ?= python3
+# sudo removes Go's usual directories from the PATH. On Debian, a user's PATH lacks the system programs.
+export PATH := $(PATH):/usr/sbin:/sbin$(if $(SUDO_USER),:/usr/local/go/bin:/snap/bin)
+
+IS_SUPPORTED := -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null
+ifndef PYTHON
+PYTHON := $(or $(shell for one in python3 python3.1{3,2,1,4}; do $$one $(IS_SUPPORTED) && echo $$one && break; done),python3)
+endif
+REQUIRE_PYTHON = $(PYTHON) $(IS_SUPPORTED) || { echo "Python 3.11 or newer is required, but $(PYTHON) is older or missing. \
+	Install it (on Ubuntu 22.04, the package python3.11-venv), or add PYTHON=/path/to/python to this command." >&2; exit 1; }
 VENV := .venv
 BIN := $(VENV)/bin
 # SUITE=quick, slow or extended limits a level to the tests of `make test`, `make test-slow` or `make test-extended`.
@@ -15,7 +23,7 @@ SUITE ?=
 SLICES := 24
 ifeq ($(origin COMMIT),command line)
 $(if $(filter command line,$(origin SLICE)),$(error Set either SLICE or COMMIT, not both))
-TREE := $(or $(shell git rev-parse --quiet --verify --short=8 '$(COMMIT)^{tree}'),$(error COMMIT=$(COMMIT) is not a commit))
+TREE := $(or $(shell git -c 'safe.directory=$(CURDIR)' rev-parse --quiet --verify --short=8 '$(COMMIT)^{tree}'),$(error COMMIT=$(COMMIT) is not a commit))
 SLICE := $(shell tree=$(TREE); echo $$((0x$${tree:0:8} % $(SLICES) + 1)))
 endif
 ifneq ($(SLICE),$(firstword $(filter $(SLICE),$(shell seq $(SLICES)))))
@@ -60,17 +68,25 @@ LEVELS = TEST_SECONDS=900 $(BIN)/python tests/levels.py
 # simulation runs in the background.
 BOTH_SUITES := $(and $(filter test,$(MAKECMDGOALS)),$(filter test-slow,$(MAKECMDGOALS)))
 
-test: ## Run the quick suite: lint, types, unit tests, the simulation, and the main tests of the other levels
+NEEDS_NPM := $(filter test-slow test-extended,$(MAKECMDGOALS))
+
+prerequisites: ## Check that this computer can run `make test`, and install the missing Debian packages
+	@$(REQUIRE_PYTHON)
+ifneq ($(CLUSTER),existing)
+	@$(PYTHON) e2e/cluster/cluster check --tool=go $(if $(NEEDS_NPM),--tool=npm)
+endif
+
+test: prerequisites ## Run the quick suite: lint, types, unit tests, the simulation, and the main tests of the other levels
 	@$(MAKE) --no-print-directory --jobs=3 binaries images lint types
 	$(if $(BOTH_SUITES),,@$(LEVELS) quick unit component simulation contract integration e2e)
 
-test-slow: $(STAMP) ## Run the slow suite: a longer simulation, and the tests that `make test` omits. SLICE=n or COMMIT=revision adds a slice of the extended tests
+test-slow: prerequisites $(STAMP) ## Run the slow suite: a longer simulation, and the tests that `make test` omits. SLICE=n or COMMIT=revision adds a slice of the extended tests
 	$(if $(SLICE),@echo "This run includes slice $(SLICE) of $(SLICES) of the extended tests. To repeat it: make test-extended SLICE=$(SLICE)")
 	@$(MAKE) --no-print-directory --jobs=2 binaries images
 	@HISTORIES=$(or $(HISTORIES),50) $(LEVELS) $(if $(BOTH_SUITES),both unit component,slow) "simulation&" tooling contract integration e2e
 	@$(MAKE) --no-print-directory docs-site
 
-test-extended: $(STAMP) ## Run the extended tests on one CCF version. SLICE=n or COMMIT=revision selects one slice
+test-extended: prerequisites $(STAMP) ## Run the extended tests on one CCF version. SLICE=n or COMMIT=revision selects one slice
 	@$(MAKE) --no-print-directory --jobs=2 binaries images
 	@$(LEVELS) extended contract integration e2e
 
@@ -191,8 +207,14 @@ bench-archive: $(STAMP) ## Measure an archive's lag and costs, and compare a fai
 bench-durability: $(STAMP) ## Compare the throughput of the three values of spec.storage.durability, and measure the sync container's memory
 	$(BIN)/python -m e2e.bench.durability $(if $(SIZE),--size $(SIZE))
 
-demo: $(STAMP) ## Watch a network lose quorum, and member agents reopen it. Uses your kubeconfig with CLUSTER=existing, or without root or Go, and prompts first
+demo: ## Watch a network lose quorum, and member agents reopen it. Uses your kubeconfig with CLUSTER=existing, or without root or Go, and prompts first
+	@$(REQUIRE_PYTHON)
+	@$(PYTHON) -m e2e.demo.prerequisites
+	@$(MAKE) --no-print-directory --silent $(STAMP)
 	$(BIN)/python -m e2e.demo
+
+demo-vm: prerequisites ## Run the demo on Debian with systemd and cgroup v2, in QEMU (not in CI). DEBIAN=trixie selects Debian 13. SLOWDOWN=n slows its clock
+	$(PYTHON) -m e2e.vm $(if $(DEBIAN),--debian $(DEBIAN)) $(if $(SLOWDOWN),--slowdown $(SLOWDOWN))
 
 demo-clean: $(STAMP) ## Remove what the demo created, but not the cluster. Selects the cluster as `make demo` does
 	$(BIN)/python -m e2e.demo clean
@@ -258,11 +280,18 @@ clean: ## Remove the build output, the caches and the virtual environment
 	rm -rf build $(VENV) .mypy_cache .pytest_cache .ruff_cache .hypothesis
 
 $(STAMP): requirements-dev.lock pyproject.toml
-	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { echo "Python 3.11 or newer is required."; exit 1; }
-	@$(PYTHON) -c 'import ensurepip, venv' 2>/dev/null || { apt-get update -q && apt-get install -yq python3-venv; } \
-		|| { echo "Python's venv module is required. On Debian or Ubuntu, install the package python3-venv."; exit 1; }
+	@$(REQUIRE_PYTHON)
+	@echo "Installing the Python packages in $(VENV)."
+	@package=$$($(PYTHON) -c 'import sys; print("python3.%d-venv" % sys.version_info.minor)'); \
+		$(PYTHON) -c 'import ensurepip, venv' 2>/dev/null || { apt-get update -q && apt-get install -yq $$package; } \
+		|| { echo "Python's venv module is required. On Debian or Ubuntu, install the package $$package."; exit 1; }
 	$(BIN)/pip --version >/dev/null 2>&1 || $(PYTHON) -m venv $(VENV)
 	$(BIN)/pip install --quiet --disable-pip-version-check --require-hashes -r requirements-dev.lock
 	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --editable .
 	@rm -f $(VENV)/.installed-*
 	@touch $@
+
+# This comes last, so that it applies only to recipes.
+ifeq ($(shell [[ $(MAKELEVEL) = 0 && $$EUID = 0 && $$OSTYPE = linux* && ! -O . ]] && echo yes),yes)
+SHELL := hack/root-shell
+endif

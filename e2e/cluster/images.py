@@ -10,6 +10,7 @@ import fcntl
 import hashlib
 import json
 import os
+import resource
 import tarfile
 import tempfile
 from collections.abc import Iterator, Mapping
@@ -18,7 +19,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from e2e.cluster import build_context, containers, debian, machine
-from e2e.cluster.commands import attempt, run
+from e2e.cluster.commands import attempt, run, version_in
 from e2e.cluster.layout import Machine, cache_directory, machines
 from e2e.cluster.say import ClusterError, say
 
@@ -52,6 +53,7 @@ def build(name: str, context: Path, dockerfile: Path, arguments: Mapping[str, st
             given["BASE"] = _base_reference()
         archive = directory / f"{_file_name(name)}-{build_context.digest(context, dockerfile, given)}.tar"
         if not archive.exists():
+            _ensure_netavark()
             if given.get("BASE") == _base_reference():
                 _ensure_base()
             say(f"building image {reference(name)}")
@@ -119,6 +121,15 @@ def _identity(archive: Path) -> tuple[str, str]:
     return manifest["RepoTags"][0], str(manifest["Config"])
 
 
+def _ensure_netavark() -> None:
+    """Install netavark for a buildah that is newer than Debian 12's. Debian 13's requires it, but never runs it here.
+
+    It is not among the cluster's usual packages, because Ubuntu 22.04 does not have it.
+    """
+    if version_in(run(["buildah", "--version"])) >= (1, 29):
+        debian.ensure_packages({"/usr/lib/podman/netavark": "netavark"})
+
+
 def _buildah(*words: str | Path) -> list[str | Path]:
     storage = cache_directory() / "buildah"
     # Overlays cannot be stacked on an overlay, which is what a container's own root often is.
@@ -150,6 +161,9 @@ def _build(full_name: str, context: Path, dockerfile: Path, arguments: Mapping[s
         pip = Path(scratch) / "pip.conf"
         pip.write_text(pip_configuration(os.environ))
         command = _bud(full_name, "--layers", "--pull-never")
+        for name, kind in (("nofile", resource.RLIMIT_NOFILE), ("nproc", resource.RLIMIT_NPROC)):
+            _, limit = resource.getrlimit(kind)  # By default, buildah raises these, which not every host allows.
+            command += [f"--ulimit={name}={limit}:{limit}"]
         command += ["--volume", f"{pip}:/etc/pip.conf:ro"]
         if AUTHORITIES.exists():
             command += ["--volume", f"{AUTHORITIES}:{AUTHORITIES}:ro"]

@@ -5,7 +5,7 @@ SHELL := bash
 .PHONY: help check prerequisites lock test test-slow test-extended list-extended binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all e2e-gitops bench bench-ledger bench-fresh-ledger bench-power-cut bench-lost-host bench-reader bench-rollout bench-backup bench-archive bench-durability soak fuzz demo demo-clean demo-vm cluster cluster-down plugin release install-manifest crd docs docs-site clean
 
 # sudo removes Go's usual directories from the PATH. On Debian, a user's PATH lacks the system programs.
-export PATH := $(PATH):/usr/sbin:/sbin$(if $(SUDO_USER),:/usr/local/go/bin:/snap/bin)
+export PATH := $(PATH):/usr/sbin:/sbin:/usr/local/go/bin:/snap/bin
 
 IS_SUPPORTED := -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null
 ifndef PYTHON

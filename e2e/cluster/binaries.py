@@ -139,12 +139,13 @@ def cluster_binaries(version: str | None = None) -> Path:
         return ensure_binaries()
     if not re.fullmatch(r"1\.\d+(\.\d+)?", version):
         raise ClusterError(f"KUBERNETES_VERSION={version} is not a version such as 1.29 or 1.29.4")
-    default = ensure_binaries()
+    default = binaries_directory()
     directory = default.with_name(f"{default.name}-{version}")
     if directory.is_dir():
         return directory
     if shutil.which("micromamba") is None:
         raise ClusterError(f"Kubernetes {version} comes from conda-forge: install micromamba")
+    ensure_binaries()
     packages = tuple(f"kubernetes-{part}={version}" for part in ("server", "node", "client"))
     with _locked(directory.parent / "lock"):
         if not directory.is_dir():

@@ -41,6 +41,7 @@ def _run(parsed: argparse.Namespace) -> None:
     match parsed.command:
         case "check":
             prerequisites.ensure(*(_TEST_TOOLS[name] for name in parsed.tool))
+            say("this computer meets the prerequisites")
         case "up":
             lifecycle.up()
         case "down":

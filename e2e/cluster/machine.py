@@ -236,8 +236,7 @@ root = "{machine.directory}/containerd"
 state = "{machine.directory}/containerd-state"
 disabled_plugins = ["io.containerd.internal.v1.opt", "io.containerd.snapshotter.v1.btrfs",
   "io.containerd.snapshotter.v1.zfs", "io.containerd.snapshotter.v1.devmapper", "io.containerd.snapshotter.v1.aufs"]
-# By default, containerd 2 reads the host's drop-in files, and replaces the NRI socket of the host's containerd.
-imports = []
+# By default, containerd 2 replaces the NRI socket of the host's containerd.
 [plugins."io.containerd.nri.v1.nri"]
   disable = true
 [grpc]

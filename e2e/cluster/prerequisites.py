@@ -18,7 +18,7 @@ from e2e.cluster.say import ClusterError
 
 Check = Callable[[], str | None]
 
-_KEEP_PATH = 'sudo env "PATH=$PATH"'
+_KEEP_PATH = 'To keep your PATH with sudo, run a command such as: sudo env "PATH=$PATH" make test'
 _GIGABYTES_TO_BUILD, _GIGABYTES_TO_RUN = 10, 4
 # A built-in module is not always listed in /sys/module, so each module is recognized by a file that it provides.
 _MODULE_FILES = {
@@ -59,7 +59,7 @@ def root() -> str | None:
         return None
     return (
         "The local test cluster needs root, because it creates a network namespace, mounts and control groups. "
-        f"Start your command with: {_KEEP_PATH}"
+        "Run the same command with sudo."
     )
 
 
@@ -69,8 +69,7 @@ def go() -> str | None:
     directory = max(required, key=required.__getitem__)
     major, minor = required[directory][:2]
     fix = (
-        f"Install Go {major}.{minor} or newer (https://go.dev/doc/install), and put it first on your PATH. sudo "
-        f"resets the PATH, unless you start your command with: {_KEEP_PATH}"
+        f"Install Go {major}.{minor} or newer (https://go.dev/doc/install), and put it first on your PATH. {_KEEP_PATH}"
     )
     program = shutil.which("go")
     if program is None:
@@ -91,10 +90,7 @@ def go_unless_built() -> str | None:
 def npm() -> str | None:
     if shutil.which("npm") and shutil.which("node"):
         return None
-    return (
-        "These tests need Node.js and npm on the PATH. Install the packages nodejs and npm. If only your user has "
-        f"them, start your command with: {_KEEP_PATH}"
-    )
+    return f"These tests need Node.js and npm on the PATH. Install the packages nodejs and npm. {_KEEP_PATH}"
 
 
 def control_groups() -> str | None:
@@ -143,7 +139,10 @@ def proxy() -> str | None:
 
 
 def containerd() -> str | None:
-    version = run(["containerd", "--version"]).strip()
+    try:
+        version = run(["containerd", "--version"]).strip()
+    except ClusterError as error:
+        return f"{shutil.which('containerd')} does not run. Reinstall its package. {error}"
     if version_in(version) >= (1, 6):
         return None
     return (

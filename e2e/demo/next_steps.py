@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shlex
+import sys
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -28,13 +29,14 @@ class Hint:
 def inspection(kubectl: Kubectl, name: str, operator: tuple[str, str]) -> list[Hint]:
     """Return the commands that show the network. `operator` is the namespace and name of the operator's Deployment."""
     setup = [f"export KUBECONFIG={shlex.quote(kubectl.kubeconfig)}"] if kubectl.kubeconfig else []
-    directory = os.path.dirname(kubectl.program)
-    if directory and directory not in os.environ.get("PATH", "").split(os.pathsep):
-        setup.append(f"export PATH={shlex.quote(directory)}:$PATH")
+    for directory in (os.path.dirname(kubectl.program), os.path.dirname(sys.executable)):  # kubectl and the plugin
+        if directory and directory not in os.environ.get("PATH", "").split(os.pathsep):
+            setup.append(f"export PATH={shlex.quote(directory)}:$PATH")
     prefix = _command(kubectl)
     hints = []
     if kubectl.kubeconfig and _runs_with_sudo():
         hints.append(Hint("Only root can use the local test cluster, so start a root shell:", ["sudo -s"]))
+        setup.append("export PYTHONDONTWRITEBYTECODE=1")  # Otherwise, root would own files in the checkout.
     if setup:
         hints.append(Hint("Set up your shell in this directory:", setup))
     return [
@@ -73,7 +75,11 @@ def experiments(network: Network, entry: Written, certificate: Path, keys: Path)
         *hints,
         Hint("Read an entry as a client:", read),
         Hint("Read an agent's audit log:", [f"{_command(kubectl)} exec {agent} -- cat /state/audit.jsonl"]),
-        Hint("Stop a node. If you stop a second one, the operator and the agents recover the service again:", [kill]),
+        Hint(
+            "Stop a node. Its replacement waits for the members to trust it. If you stop a second node, the operator "
+            "and the agents recover the service again:",
+            [kill],
+        ),
         Hint("List the members' keys, which you need to act as a member:", [f"ls {_relative(keys)}"]),
     ]
 

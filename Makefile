@@ -8,8 +8,11 @@ SHELL := bash
 export PATH := $(PATH):/usr/sbin:/sbin:/usr/local/go/bin:/snap/bin
 
 IS_SUPPORTED := -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null
+# The simulated nodes keep their keys in memory files, which conda's builds of Python do not support.
+RUNS_TESTS := -c 'import os, sys; sys.platform == "linux" and os.memfd_create' 2>/dev/null
 ifndef PYTHON
-PYTHON := $(or $(shell for one in python3 python3.1{3,2,1,4}; do $$one $(IS_SUPPORTED) && echo $$one && break; done),python3)
+PYTHON := $(or $(shell for one in python3 {,/usr/bin/}python3.1{3,2,1,4}; do \
+	$$one $(IS_SUPPORTED) && $$one $(RUNS_TESTS) && echo $$one && break; done),python3)
 endif
 REQUIRE_PYTHON = $(PYTHON) $(IS_SUPPORTED) || { echo "Python 3.11 or newer is required, but $(PYTHON) is older or missing. \
 	Install it (on Ubuntu 22.04, the package python3.11-venv), or add PYTHON=/path/to/python to this command." >&2; exit 1; }
@@ -72,6 +75,8 @@ NEEDS_NPM := $(filter test-slow test-extended,$(MAKECMDGOALS))
 
 prerequisites: ## Check that this computer can run `make test`, and install the missing Debian packages
 	@$(REQUIRE_PYTHON)
+	@$(or $(wildcard $(BIN)/python),$(PYTHON)) $(RUNS_TESTS) || { echo "The tests need a Python with os.memfd_create, \
+	which conda's builds lack. Run 'make clean', and use your distribution's Python." >&2; exit 1; }
 ifneq ($(CLUSTER),existing)
 	@$(PYTHON) e2e/cluster/cluster check --tool=go $(if $(NEEDS_NPM),--tool=npm)
 endif

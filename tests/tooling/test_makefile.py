@@ -51,3 +51,11 @@ def test_an_old_python_stops_the_first_step(make, target):
     done = make(target, "PYTHON=false")
     assert (done.returncode, done.stdout) == (2, "")
     assert "PYTHON=/path/to/python" in done.stderr
+
+
+def test_a_python_without_memory_files_cannot_run_the_tests(make, tmp_path):
+    (tmp_path / "bin/sitecustomize.py").write_text("import os; del os.memfd_create")
+    assert make("prerequisites", "CLUSTER=existing", f"PYTHON={sys.executable}").returncode == 0
+    done = make("prerequisites", "CLUSTER=existing", f"PYTHON=PYTHONPATH=bin {sys.executable}")
+    assert done.returncode == 2
+    assert "distribution's Python" in done.stderr

@@ -76,8 +76,8 @@ async def test_dropped_packets_are_reported_as_a_timeout() -> None:
 
 
 async def test_stalled_tls_handshake_is_reported_as_no_reply(wording) -> None:
-    async with listening(lambda _reader, _writer: None) as port:
-        cause, message = cause_and_message(await poll(port))
+    with socket.create_server(("127.0.0.1", 0)) as listener:  # The kernel connects, but no process reads.
+        cause, message = cause_and_message(await poll(listener.getsockname()[1]))
     assert cause is UnresponsiveCause.NO_REPLY
     assert message == wording
 

@@ -51,7 +51,7 @@ def test_too_many_values_are_refused(monkeypatch) -> None:
 
 def test_a_syntax_error_keeps_its_line_and_column() -> None:
     with pytest.raises(json.JSONDecodeError) as refused:
-        load_json("[" + "[]," * 1000 + "\n  ]")
+        load_json("[" + "[]," * 1000 + "\n  ?]")
     assert (refused.value.lineno, refused.value.colno) == (2, 3)
 
 

@@ -62,7 +62,7 @@ def nested(depth: int) -> list[object]:
 @pytest.mark.parametrize(
     "action",
     [
-        {"name": "remove_node", "args": {"node_id": nested(5000)}},
+        {"name": "remove_node", "args": {"node_id": nested(200_000)}},
         {"name": "something_new", "args": nested(5000)},
         {"name": "set_recovery_threshold", "args": {"recovery_threshold": float("inf")}},
         {"name": "set_member", "args": {"cert": "no certificate"}},

@@ -10,7 +10,6 @@ import fcntl
 import hashlib
 import json
 import os
-import resource
 import tarfile
 import tempfile
 from collections.abc import Iterator, Mapping
@@ -31,6 +30,8 @@ _BASE_HOOKS = "/usr/share/mmdebstrap/hooks/merged-usr"
 _BASE_NAME = "localhost/ccf-operator-base"
 _ARCHIVES_KEPT = 3
 _BUILD_TRIES = 4
+# By default, buildah raises these limits, which not every host allows.
+_BUILD_LIMITS = ("--ulimit=nofile=4096:4096", "--ulimit=nproc=4096:4096")
 AUTHORITIES = Path("/etc/ssl/certs/ca-certificates.crt")
 _PIP_FILES = ("/etc/pip.conf", "~/.pip/pip.conf", "~/.config/pip/pip.conf")
 _PIP_SETTINGS = ("index-url", "extra-index-url", "trusted-host", "proxy", "timeout", "default-timeout", "retries")
@@ -161,9 +162,7 @@ def _build(full_name: str, context: Path, dockerfile: Path, arguments: Mapping[s
         pip = Path(scratch) / "pip.conf"
         pip.write_text(pip_configuration(os.environ))
         command = _bud(full_name, "--layers", "--pull-never")
-        for name, kind in (("nofile", resource.RLIMIT_NOFILE), ("nproc", resource.RLIMIT_NPROC)):
-            _, limit = resource.getrlimit(kind)  # By default, buildah raises these, which not every host allows.
-            command += [f"--ulimit={name}={limit}:{limit}"]
+        command += _BUILD_LIMITS
         command += ["--volume", f"{pip}:/etc/pip.conf:ro"]
         if AUTHORITIES.exists():
             command += ["--volume", f"{AUTHORITIES}:{AUTHORITIES}:ro"]

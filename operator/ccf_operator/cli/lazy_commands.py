@@ -50,6 +50,19 @@ def _is_empty(value: object) -> bool:
     return any(isinstance(one, str) and not one.strip() for one in values)
 
 
+def _selects_default(parameter: Any, values: Mapping[str, Any]) -> bool:
+    """Return whether an option has an empty value that counts as not specified."""
+    return parameter.opts[0] in _UNSET_IF_EMPTY and not parameter.required and values.get(parameter.name) == ""
+
+
+def _refuse_empty_values(parameters: list[Any], values: Mapping[str, Any]) -> None:
+    for one in parameters:
+        if one.opts[0] not in _MAY_BE_EMPTY and _is_empty(values.get(one.name)):
+            label = (one.metavar or one.opts[0]).strip("[].") if one.param_type_name == "argument" else one.opts[0]
+            fix = "Specify a value. If it comes from a shell variable, check that the variable is set."
+            raise Failure(Exit.USAGE, f"The value of {label} is empty.", fix)
+
+
 def _warn(message: str) -> None:
     from ccf_operator.cli.display.terminal import warn  # imports rich, which --help does not need
 
@@ -78,14 +91,8 @@ class _Command(TyperCommand):
             if not isinstance(values.get(arguments[-1].name or ""), str):
                 args = ["", *args]
                 values, _, _ = self.make_parser(ctx).parse_args(list(args))
-        unset = []
-        for one in checked:
-            if one.opts[0] in _UNSET_IF_EMPTY and not one.required and values.get(one.name or "") == "":
-                unset.append(one)
-            elif one.opts[0] not in _MAY_BE_EMPTY and _is_empty(values.get(one.name or "")):
-                label = (one.metavar or one.opts[0]).strip("[].") if one in arguments else one.opts[0]
-                fix = "Specify a value. If it comes from a shell variable, check that the variable is set."
-                raise Failure(Exit.USAGE, f"The value of {label} is empty.", fix)
+        unset = [one for one in checked if _selects_default(one, values)]
+        _refuse_empty_values([one for one in checked if one not in unset], values)
         remaining = super().parse_args(ctx, args)
         _warn_about_dropped_values([parameter for parameter in given if parameter in checked])
         for option in unset:

@@ -109,18 +109,8 @@ class Checklist:
         Raises Failure if that network does not exist, and KubectlFailed if the cluster is unreachable.
         """
         schemas, pods = await self.cluster.schemas(), await self.cluster.operator()
-        general = self.manifest.unchecked()
-        networks = [one for one in self.manifest.networks if name in (None, one["metadata"]["name"])]
-        if not self.manifest.objects:
-            found = await self._existing(namespace, name)
-            if isinstance(found, Refused):
-                general.append(found.finding(NETWORK))
-            elif not found:
-                message = f"Namespace {namespace} has no CCFNetwork, so only the installation was checked."
-                fix = "Select another namespace with --namespace, or check a manifest with --filename."
-                general.append(Finding(NETWORK, Result.SKIPPED, message, fix))
-            else:
-                networks = found
+        networks, missing = await self._select_networks(namespace, name)
+        general = [*self.manifest.unchecked(), *missing]
         sections = []
         spaces = {raw["metadata"]["namespace"] for raw in (networks if name else [*networks, *referring])}
         for space in sorted(spaces or {namespace}):
@@ -137,15 +127,36 @@ class Checklist:
                 findings += architecture.judge_operator(operator.spec if operator else {}, machines)
             if own and operator is None:
                 findings += self._without_operator()
-            for check, kind in _APPLIED.items():
-                findings += [(await self._apply(check, one))[0] for one in self.manifest.of_kind(kind, space).values()]
-            for raw in referring:
-                if raw["metadata"]["namespace"] == space and (raw["kind"] != labels.KIND or raw in own):
-                    findings += [broken async for broken in check_references(self.cluster, self.manifest, raw)]
+            findings += await self._manifest_objects(space, own, referring)
             sections.append(Section(space, None, findings))
             sections += [Section(space, one["metadata"]["name"], await self._network(one, operator)) for one in own]
             general = []
         return sections
+
+    async def _select_networks(self, namespace: str, name: str | None) -> tuple[list[Object], list[Finding]]:
+        """Return the networks to check, and a finding if the cluster provides none."""
+        if self.manifest.objects:
+            return [one for one in self.manifest.networks if name in (None, one["metadata"]["name"])], []
+        found = await self._existing(namespace, name)
+        if isinstance(found, Refused):
+            return [], [found.finding(NETWORK)]
+        if not found:
+            message = f"Namespace {namespace} has no CCFNetwork, so only the installation was checked."
+            fix = "Select another namespace with --namespace, or check a manifest with --filename."
+            return [], [Finding(NETWORK, Result.SKIPPED, message, fix)]
+        return found, []
+
+    async def _manifest_objects(
+        self, namespace: str, networks: Sequence[Object], referring: Sequence[Object]
+    ) -> list[Finding]:
+        """Return the findings of a namespace's dry runs and references. Other networks than these are skipped."""
+        findings = []
+        for check, kind in _APPLIED.items():
+            findings += [(await self._apply(check, one))[0] for one in self.manifest.of_kind(kind, namespace).values()]
+        for raw in referring:
+            if raw["metadata"]["namespace"] == namespace and (raw["kind"] != labels.KIND or raw in networks):
+                findings += [broken async for broken in check_references(self.cluster, self.manifest, raw)]
+        return findings
 
     async def _existing(self, namespace: str, name: str | None) -> list[Object] | Refused:
         if name is None:

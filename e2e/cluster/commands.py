@@ -54,6 +54,11 @@ def version_in(text: str) -> tuple[int, ...]:
     return tuple(int(part) for part in found[0].split(".")) if found else ()
 
 
+def file_system_type(path: Path) -> str:
+    """Return the type of the file system that holds an existing path, such as `overlayfs`."""
+    return run(["stat", "--file-system", "--format=%T", path]).strip()
+
+
 def inside(*command: str | Path) -> list[str]:
     """Wrap a command so that it runs in the cluster's network namespace.
 

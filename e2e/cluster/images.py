@@ -18,7 +18,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from e2e.cluster import build_context, containers, debian, machine
-from e2e.cluster.commands import attempt, run, version_in
+from e2e.cluster.commands import attempt, file_system_type, run, version_in
 from e2e.cluster.layout import Machine, cache_directory, machines
 from e2e.cluster.say import ClusterError, say
 
@@ -134,7 +134,7 @@ def _ensure_netavark() -> None:
 def _buildah(*words: str | Path) -> list[str | Path]:
     storage = cache_directory() / "buildah"
     # Overlays cannot be stacked on an overlay, which is what a container's own root often is.
-    below = run(["stat", "--file-system", "--format", "%T", cache_directory()]).strip()
+    below = file_system_type(cache_directory())
     driver = "vfs" if below == "overlayfs" else "overlay"
     kept_here = ("--root", storage / "root", "--runroot", storage / "run")
     return ["buildah", *kept_here, "--storage-driver", driver, *words]

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from e2e.cluster import cgroups, debian, network
 from e2e.cluster.binaries import MODULES, binaries_directory
-from e2e.cluster.commands import attempt, run, version_in
+from e2e.cluster.commands import attempt, file_system_type, run, version_in
 from e2e.cluster.layout import API_ADDRESS, ARCHITECTURES, cache_directory, state_directory
 from e2e.cluster.say import ClusterError
 
@@ -119,7 +119,7 @@ def disk_space() -> str | None:
 
 
 def state_file_system() -> str | None:
-    kind = run(["stat", "--file-system", "--format=%T", _nearest_existing(state_directory())]).strip()
+    kind = file_system_type(_nearest_existing(state_directory()))
     if kind not in ("overlayfs", "ecryptfs", "nfs"):
         return None
     return (

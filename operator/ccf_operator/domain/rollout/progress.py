@@ -21,7 +21,6 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import service_joiners
 from ccf_operator.domain.membership.reconfiguration import Replacement, next_replacement
 from ccf_operator.domain.membership.scaling import MembershipChanges, coming_joiners, current_membership
-from ccf_operator.domain.nodes.disruptions import describe_disruption
 from ccf_operator.domain.nodes.image_probe import is_awaited
 from ccf_operator.domain.nodes.image_refusals import joiner_refusal
 from ccf_operator.domain.nodes.unexpected_answers import cannot_report_state
@@ -32,6 +31,7 @@ from ccf_operator.domain.placement.departures import Outgoing, best_to_replace
 from ccf_operator.domain.quorum.eviction_protection import runs_in_pending_pod
 from ccf_operator.domain.quorum.service import ServiceView, unrecorded_nodes
 from ccf_operator.domain.refused_secrets import refused_for_nodes
+from ccf_operator.domain.rollout.cause_text import describe_causes
 from ccf_operator.domain.rollout.drained_machines import describe_obstructed_drain, drained_machines
 from ccf_operator.domain.rollout.failures import (
     awaits_permission,
@@ -43,7 +43,6 @@ from ccf_operator.domain.rollout.failures import (
 from ccf_operator.domain.rollout.join_policy import awaits_host_data
 from ccf_operator.domain.rollout.pending_pods import describe_hold, is_expendable, pending_surge_node
 from ccf_operator.domain.rollout.revisions import (
-    is_to_be_rolled_back,
     nodes_to_replace,
     outgoing_nodes,
     revision_of,
@@ -99,7 +98,7 @@ def plan_rollout(context: ReadOnlyContext, observed: ServiceView, left: NodesLef
         return RolloutPlan()
     if rollout.failure is not None:
         new = [r for r in context.status.live_nodes() if r.node_id in trusted and r not in old]
-        old = nodes_to_replace(context, observed, is_to_be_rolled_back) if left.goes_back else []
+        old = nodes_to_replace(context, observed, rolls_back=True) if left.goes_back else []
         if not old or _describe_failed_rollback(context) is not None:
             return RolloutPlan(0, _ids(new), in_progress=True)
     unhealthy = frozenset(record.name for record in old if is_unhealthy_for_long(context, record))
@@ -231,10 +230,8 @@ def updated_rollout(
         rollout = _new_rollout(context.observation, before, old, wanted_revision(context)).model_copy(
             update={"drained_machines": drained}
         )
-        unhealthy = (f"Node {r.name} is unhealthy ({r.unhealthy.reason})." for r in old if r.unhealthy is not None)
-        disrupted = filter(None, (describe_disruption(r, context.pod(r)) for r in old))
         started = f"The operator is replacing {counted(len(old), 'node')}, one at a time."
-        message = " ".join([started, describe_revisions(rollout), *unhealthy, *disrupted])
+        message = " ".join([started, describe_causes(context, observed, old), describe_revisions(rollout)])
         events.append(Event(EventReason.ROLLOUT_STARTED, message))
     rollout.from_storage_class = rollout.from_storage_class or _other_storage_class(context, observed.trusted)
     if _is_resumed(context.spec, rollout):

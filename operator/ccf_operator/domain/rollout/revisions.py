@@ -1,13 +1,9 @@
-"""This module decides which running nodes must be replaced.
-
-A node is replaced if it has an old revision, is listed in `spec.rollout.replace`, is unhealthy, uses another storage
-class, runs on a Kubernetes node that is being drained, is about to be terminated by Kubernetes, or must move to improve
-the placement.
-"""
+"""This module decides which running nodes must be replaced, why, and in which order."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
+from enum import Enum, auto
 
 from ccf_operator.api.node_status import NodeRecord, UnhealthyReason
 from ccf_operator.api.rollout_status import CurrentRevision, Revision
@@ -26,6 +22,21 @@ from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.rollout.drained_machines import drained_machine
 from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long, is_worth_replacing
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_settings
+
+
+class ReplacementCause(Enum):
+    """Why a running node must be replaced. If several causes apply, the first one listed counts."""
+
+    REQUESTED = auto()
+    UNHEALTHY = auto()
+    DRAINED = auto()
+    DISRUPTED = auto()
+    """Kubernetes is about to terminate the node's pod."""
+    STORAGE_CLASS = auto()
+    REBALANCING = auto()
+    OLD_REVISION = auto()
+    FAILED_REVISION = auto()
+    """The node has the revision of a rollout that has failed."""
 
 
 def inferred_revision(context: ReadOnlyContext, record: NodeRecord) -> Revision | None:
@@ -58,28 +69,30 @@ def updated_current_revision(context: ReadOnlyContext) -> CurrentRevision | None
     return CurrentRevision(**wanted_revision(context).model_dump(), settings=revision_settings(context.spec))
 
 
-def is_to_be_replaced(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Return whether a node's revision differs from the spec's, or the node must be replaced for another reason."""
-    revision = revision_of(record)
-    return (revision is not None and not revision.is_same(wanted_revision(context))) or _needs_replacement_anyway(
-        context, record
-    )
-
-
-def is_to_be_rolled_back(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Return whether a node has the revision of a failed rollout, or must be replaced for another reason."""
-    return record.revision == context.revision or _needs_replacement_anyway(context, record)
-
-
-def _needs_replacement_anyway(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def replacement_cause(
+    context: ReadOnlyContext, observed: ServiceView, record: NodeRecord, *, rolls_back: bool = False
+) -> ReplacementCause | None:
+    """Return why a node must be replaced, or None if it stays. `rolls_back` is set after a rollout has failed."""
+    if record.name in context.spec.rollout.replace:
+        return ReplacementCause.REQUESTED
+    if is_worth_replacing(context, record):
+        return ReplacementCause.UNHEALTHY
+    if drained_machine(context.observation.machines, record) is not None:
+        return ReplacementCause.DRAINED
+    # The replacement of a disrupted primary would join through it, and never contact another node.
+    if record.name != observed.primary and disruption_of(record, context.pod(record)):
+        return ReplacementCause.DISRUPTED
+    if is_of_another_class(context, record.volume):
+        return ReplacementCause.STORAGE_CLASS
     move = context.status.placement.move
-    return (
-        record.name in context.spec.rollout.replace
-        or (move is not None and move.node == record.name)
-        or drained_machine(context.observation.machines, record) is not None
-        or is_worth_replacing(context, record)
-        or is_of_another_class(context, record.volume)
-    )
+    if move is not None and move.node == record.name:
+        return ReplacementCause.REBALANCING
+    if rolls_back:
+        return ReplacementCause.FAILED_REVISION if record.revision == context.revision else None
+    revision = revision_of(record)
+    if revision is not None and not revision.is_same(wanted_revision(context)):
+        return ReplacementCause.OLD_REVISION
+    return None
 
 
 def volumes_to_set_aside(status: NetworkStatus, rollout_spec: Rollout) -> Iterator[tuple[VolumeRecord, str]]:
@@ -94,28 +107,15 @@ def volumes_to_set_aside(status: NetworkStatus, rollout_spec: Rollout) -> Iterat
             yield volume, f"The ledger of node {record.name} on this volume is corrupted."
 
 
-def nodes_to_replace(
-    context: ReadOnlyContext,
-    observed: ServiceView,
-    goes: Callable[[ReadOnlyContext, NodeRecord], bool] = is_to_be_replaced,
-) -> list[NodeRecord]:
-    """Return the trusted nodes to replace, in order.
-
-    `goes` selects the nodes. Disrupted nodes, which Kubernetes is about to terminate, are selected too. A disruption
-    alone does not select the primary, because its replacement would join through it and never contact another node.
+def nodes_to_replace(context: ReadOnlyContext, observed: ServiceView, *, rolls_back: bool = False) -> list[NodeRecord]:
+    """Return the trusted nodes that have a `replacement_cause`, in the order in which they are replaced.
 
     A node whose removal the operator member has proposed stays first, so that the members' ballots are not lost.
     Unhealthy and disrupted nodes follow, because no other node can be spared until they are replaced. Nodes that block
     a drain come next, and then nodes in Pending pods. The primary comes last, so that leadership changes only once.
     """
-    trusted = observed.trusted
-    disrupted = {
-        r.name for r in context.status.live_nodes() if disruption_of(r, context.pod(r)) and r.name != observed.primary
-    }
-    found = [
-        r for r in context.status.live_nodes() if r.node_id in trusted and (r.name in disrupted or goes(context, r))
-    ]
-
+    trusted = (record for record in context.status.live_nodes() if record.node_id in observed.trusted)
+    found = [record for record in trusted if replacement_cause(context, observed, record, rolls_back=rolls_back)]
     found.sort(key=lambda r: (r.name == observed.primary, not runs_in_pending_pod(context, r), r.planned_at, r.name))
     return sorted(found, key=lambda r: _urgency(context, observed, r))
 

@@ -5,34 +5,41 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.domain.rollout.revisions import inferred_revision, is_to_be_replaced, nodes_to_replace
+from ccf_operator.domain.rollout.progress import find_nodes_left, updated_rollout
+from ccf_operator.domain.rollout.revisions import (
+    ReplacementCause,
+    inferred_revision,
+    nodes_to_replace,
+    replacement_cause,
+)
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest
 from unit.domain.given import at, claim, context, quorum, record, record_with_image, spec, status, view, volume
 
 
 @pytest.mark.parametrize(
-    ("node", "wanted", "replaced"),
+    ("node", "wanted", "cause"),
     [
-        (record_with_image("a"), {}, False),
-        (record_with_image("a"), {"image": "ccf:8"}, True),
-        (record_with_image("a"), {"command": ["/bin/app"]}, True),
-        (record_with_image("a"), {"logLevel": "Debug"}, True),
-        (record_with_image("a"), {"nodes": 5}, False),
-        (record_with_image("a"), {"storage": {"size": "20Gi"}}, False),
-        (record_with_image("a"), {"pods": {"runtimeClassName": "kata"}}, True),
-        (record_with_image("a"), {"pods": {"topologySpreadConstraints": [{"topologyKey": "rack"}]}}, False),
-        (record_with_image("a", revision=None), {"logLevel": "Debug"}, False),
-        (record_with_image("a", revision=None), {"image": "ccf:8"}, True),
-        (record("a"), {"image": "ccf:8"}, False),
-        (record_with_image("a"), {"rollout": {"replace": ["a"]}}, True),
-        (record_with_image("a"), {"rollout": {"replace": ["b"]}}, False),
+        (record_with_image("a"), {}, None),
+        (record_with_image("a"), {"image": "ccf:8"}, ReplacementCause.OLD_REVISION),
+        (record_with_image("a"), {"command": ["/bin/app"]}, ReplacementCause.OLD_REVISION),
+        (record_with_image("a"), {"logLevel": "Debug"}, ReplacementCause.OLD_REVISION),
+        (record_with_image("a"), {"nodes": 5}, None),
+        (record_with_image("a"), {"storage": {"size": "20Gi"}}, None),
+        (record_with_image("a"), {"pods": {"runtimeClassName": "kata"}}, ReplacementCause.OLD_REVISION),
+        (record_with_image("a"), {"pods": {"topologySpreadConstraints": [{"topologyKey": "rack"}]}}, None),
+        (record_with_image("a", revision=None), {"logLevel": "Debug"}, None),
+        (record_with_image("a", revision=None), {"image": "ccf:8"}, ReplacementCause.OLD_REVISION),
+        (record("a"), {"image": "ccf:8"}, None),
+        (record_with_image("a"), {"rollout": {"replace": ["a"]}}, ReplacementCause.REQUESTED),
+        (record_with_image("a"), {"rollout": {"replace": ["b"]}}, None),
     ],
     ids=str,
 )
 def test_node_is_replaced_when_its_revision_changes_or_on_request(
-    node: NodeRecord, wanted: dict[str, Any], replaced: bool
+    node: NodeRecord, wanted: dict[str, Any], cause: ReplacementCause | None
 ) -> None:
-    assert is_to_be_replaced(context(status(node), spec=spec(**wanted)), node) is replaced
+    ctx = context(status(node), spec=spec(**wanted))
+    assert replacement_cause(ctx, view(ctx), node) is cause
 
 
 def test_oldest_node_is_replaced_first_and_the_primary_last() -> None:
@@ -69,7 +76,13 @@ def test_node_is_replaced_only_if_the_spec_requests_a_different_storage_class(
     node = record_with_image("a")
     known = status(node, volumes=[volume(node.volume, storage_class=made_for or "")])
     claims = {node.volume: claim(node.volume, storage_class=has)}
-    assert (
-        is_to_be_replaced(context(known, claims=claims, spec=spec(storage={"storageClassName": wanted})), node)
-        is replaced
-    )
+    ctx = context(known, claims=claims, spec=spec(storage={"storageClassName": wanted}))
+    assert replacement_cause(ctx, view(ctx), node) is (ReplacementCause.STORAGE_CLASS if replaced else None)
+
+
+def test_event_names_each_cause_once(wording):
+    nodes = [record_with_image(name) for name in "abc"]
+    wanted = spec(logLevel="Debug", rollout={"replace": ["b"]})
+    ctx = context(status(*nodes), answers=quorum("a", "b", "c"), spec=wanted)
+    _, events = updated_rollout(ctx, view(ctx), find_nodes_left(ctx, view(ctx)))
+    assert [event.message for event in events] == wording

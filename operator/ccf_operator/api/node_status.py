@@ -331,6 +331,34 @@ class Unhealthy(StatusModel):
     lag: int = Field(default=0, description="Number of committed transactions that the node lacked at that time.")
 
 
+class AbsenceCause(OpenEnum):
+    """The likely reason why a node that may be running takes no part in the service."""
+
+    HUNG = "Hung"
+    DISK_HUNG = "DiskHung"
+    HOST_DOWN = "HostDown"
+    DISCONNECTED = "Disconnected"
+    REJECTS_ENTRIES = "RejectsEntries"
+    TERMINATING = "Terminating"
+    OTHER = "Other"
+    """A value that this release does not know."""
+
+
+class NodeAbsence(StatusModel):
+    """Evidence that a node takes no part in the service. It does not prove that the node has terminated."""
+
+    cause: AbsenceCause = Field(
+        description="Likely cause. Hung: the process or its disk hangs. DiskHung: a sync of the ledger does not "
+        "finish. HostDown: no working kubelet reports the node as running. Disconnected: the network fails. "
+        "RejectsEntries: the node replies to the primary but does not follow it. Terminating: the node has not "
+        "exited after its pod was deleted."
+    )
+    since: Moment = Field(description="Time since which the node has taken no part.")
+    acknowledged: Internal[int] = Field(
+        default=0, description="Last sequence number that the node had acknowledged. A later one restarts the wait."
+    )
+
+
 class NodePlatform(OpenEnum):
     """The platform that a node names in its attestation report."""
 
@@ -480,6 +508,10 @@ class NodeRecord(StatusModel):
     )
     unhealthy: Unhealthy | None = Field(
         default=None, description="A problem for which the operator replaces the node if it persists."
+    )
+    absence: NodeAbsence | None = Field(
+        default=None,
+        description="Set while the node takes no part in the service. After 30 seconds, the node counts as failed.",
     )
     silence: Silence | None = Field(
         default=None,

@@ -12,7 +12,7 @@ import zlib
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
-from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.node_status import NodeRecord, UnhealthyReason
 from ccf_operator.api.service_status import HighWaterMark, Verdict
 from ccf_operator.api.status import Phase
 from ccf_operator.ccf.node_responses import ConsensusDetails
@@ -175,6 +175,8 @@ def _steady_node(context: ReadOnlyContext, record: NodeRecord) -> SteadyNode | N
     if pod is None or pod.ip is None or pod.deleting or not (pod.ready and pod.ccf.running):
         return None
     if record.node_id is None or record.stop is not None or not record.serves_complete_ledger:
+        return None
+    if record.absence is not None or (record.unhealthy and record.unhealthy.reason is UnhealthyReason.LAGGING):
         return None
     if answers is None or answers.consensus is None or answers.problem or record.silence is not None:
         return None

@@ -17,9 +17,10 @@ from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import SetGovernanceLabel
-from ccf_operator.domain.membership.known_to_primary import is_response_pending, takes_part
+from ccf_operator.domain.membership.known_to_primary import is_response_pending
 from ccf_operator.domain.nodes.records import current_configuration, voting_node_ids
 from ccf_operator.domain.observation import PodView
+from ccf_operator.domain.quorum.node_verdict import has_failed, is_working
 from ccf_operator.domain.quorum.service import ServiceView, view_recorded_service
 from ccf_operator.domain.recovery.recovered_network import recovering_view
 from ccf_operator.model import labels
@@ -89,10 +90,10 @@ def _can_serve(context: ReadOnlyContext, view: ServiceView, record: NodeRecord, 
     A node keeps its state while no primary is visible or its response is pending, so that the members keep their
     address during an election, an operator restart and the decryption of the ledger.
     """
-    if record.ended is not None or record.stop is not None or pod.deleting:
+    if record.ended is not None or record.stop is not None or pod.deleting or has_failed(record, context.now):
         return False
     has_caught_up = record.joined_at is not None or record.name == view.primary
-    if has_caught_up and takes_part(view, record):
+    if has_caught_up and is_working(view, record, context.now):
         return True
     return _has_label(pod) and (
         view.leader is None or is_response_pending(context.observation.answers.get(record.name))

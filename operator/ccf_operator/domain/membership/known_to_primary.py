@@ -18,10 +18,11 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.ccf.failure_log import is_tcb_refused
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.ccf.states import IN_A_SERVICE, MembershipState, ServiceState, StartupState
+from ccf_operator.ccf.states import IN_A_SERVICE, ServiceState, StartupState
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.unreported import unreported_state
 from ccf_operator.domain.observation import Observation, PodView, Resolution
+from ccf_operator.domain.quorum.node_verdict import follows_primary, has_failed, is_working
 from ccf_operator.domain.quorum.service import ServiceView
 
 ROLLED_BACK_AFTER = timedelta(seconds=30)
@@ -42,7 +43,7 @@ def following_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[Nod
     settled = (
         it for it in context.status.live_nodes() if not is_response_pending(context.observation.answers.get(it.name))
     )
-    return [record for record in settled if takes_part(observed, record)]
+    return [record for record in settled if follows_primary(observed, record)]
 
 
 def may_serve(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> bool:
@@ -57,8 +58,8 @@ def may_serve(context: ReadOnlyContext, observed: ServiceView, record: NodeRecor
         stops = verdict is Verdict.LOST or (verdict is Verdict.SUSPECTED and record.name in observed.answers)
         return record.serving and not stops
     if is_response_pending(context.observation.answers.get(record.name)):
-        return record.serving
-    return takes_part(observed, record) and _is_application_open(
+        return record.serving and not has_failed(record, context.now)
+    return is_working(observed, record, context.now) and _is_application_open(
         observed.answers[record.name], record, context.pod(record)
     )
 
@@ -68,15 +69,6 @@ def is_response_pending(answers: NodeAnswers | None) -> bool:
     if answers is None or not answers.awaited:
         return False
     return answers.consensus is None or answers.network is None or answers.ready_app is None
-
-
-def takes_part(observed: ServiceView, record: NodeRecord) -> bool:
-    """Return whether a node is trusted and reports that it follows the primary."""
-    answers, leader = observed.answers.get(record.name), observed.leader
-    if answers is None or answers.consensus is None or leader is None or not observed.configs:
-        return False
-    follows = answers.consensus.primary_id == leader.node_id and answers.consensus.membership == MembershipState.ACTIVE
-    return follows and record.node_id in observed.configs[-1].nodes
 
 
 def _is_application_open(answers: NodeAnswers, record: NodeRecord, pod: PodView | None) -> bool:

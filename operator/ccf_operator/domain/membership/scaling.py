@@ -29,6 +29,7 @@ from ccf_operator.domain.nodes.scrubbing import damaged_volumes
 from ccf_operator.domain.nodes.sidecars import may_await_sidecar_volume
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.placement.departures import Outgoing, removal_order
+from ccf_operator.domain.quorum.node_verdict import is_behind, is_working
 from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes, unrecorded_nodes
 
 
@@ -175,7 +176,7 @@ def _spare(context: ReadOnlyContext, observed: ServiceView, unrecorded: Unrecord
     removable = {node: (True, False, context.now, node) for node in unrecorded.own}
     removable |= {
         record.node_id: (
-            record.name not in observed.answers,
+            not is_working(observed, record, context.now),
             record.node_id in incomplete,
             record.planned_at,
             record.name,
@@ -210,9 +211,9 @@ def current_membership(context: ReadOnlyContext, observed: ServiceView) -> Membe
     return Membership(
         trusted=trusted,
         ended=terminated_nodes(context.status.nodes),
-        following=_following(observed, leader),
+        following=_following(context, observed),
         primary=leader.node_id,
-        behind=frozenset(node for node in trusted if _is_behind(context, leader, node)),
+        behind=frozenset(node for node in trusted if is_behind(context, observed, node)),
         incomplete=_incomplete(context.status, trusted),
         disrupted=frozenset(
             node for node in trusted if (r := context.status.by_node_id(node)) and disruption_of(r, context.pod(r))
@@ -235,26 +236,12 @@ def _incomplete(status: NetworkStatus, trusted: Set[str]) -> frozenset[str]:
     return frozenset(it.node_id or "" for it in nodes if it.backfill is not None or it.volume in damaged)
 
 
-def _is_behind(context: ReadOnlyContext, leader: NodeAnswers, node: str) -> bool:
-    """Return whether a node lacks transactions that an earlier reconcile saw committed.
-
-    The current commit point is not used, because a busy primary is always slightly ahead.
-    """
-    mark = context.observation.status.high_water_mark
-    if node == leader.node_id or leader.consensus is None or mark is None:
-        return False
-    ack = leader.consensus.acks.get(node)
-    return mark.service == context.status.service.public_key and ack is not None and ack.seqno < mark.tx_id.seqno
-
-
-def _following(observed: ServiceView, leader: NodeAnswers) -> frozenset[str]:
-    """Return the nodes that currently report that they follow the primary in its view, including the primary."""
-    assert leader.consensus is not None
-    opinion = (leader.node_id, leader.consensus.view)
+def _following(context: ReadOnlyContext, observed: ServiceView) -> frozenset[str]:
+    """Return the working nodes that are in the primary's view, including the primary."""
+    views = {name: answers.consensus.view for name, answers in observed.answers.items() if answers.consensus}
     return observed.foreign_followers.union(
-        answers.node_id
-        for answers in observed.answers.values()
-        if answers.node_id is not None
-        and answers.consensus is not None
-        and (answers.consensus.primary_id, answers.consensus.view) == opinion
+        record.node_id
+        for record in context.status.live_nodes()
+        if record.node_id is not None and is_working(observed, record, context.now)
+        if views[record.name] == views[observed.primary or ""]
     )

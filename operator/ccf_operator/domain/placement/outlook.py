@@ -17,7 +17,9 @@ from ccf_operator.domain.nodes.records import trusted_node_ids
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.placement.spread import best_spread, critical_domains, nodes_per_domain
 from ccf_operator.domain.placement.topology import domain_of, schedulable_hosts
+from ccf_operator.domain.quorum.node_verdict import is_working
 from ccf_operator.domain.quorum.quorum_loss import majority
+from ccf_operator.domain.quorum.service import view_recorded_service
 from ccf_operator.model.labels import HOSTNAME, ZONE
 
 _KEYS = {FailureDomain.HOST: HOSTNAME, FailureDomain.ZONE: ZONE}
@@ -55,9 +57,13 @@ def placement_outlook(context: ReadOnlyContext) -> Outlook | None:
     has_quorum = status.quorum.verdict in (Verdict.HEALTHY, Verdict.DEGRADED)
     if not (is_running and has_quorum and trusted) or context.observation.deleting:
         return None
-    # The verdict tolerates a short silence, so that the result does not change with every missed answer.
-    is_healthy = status.quorum.verdict is Verdict.HEALTHY
-    voters = [r for r in status.live_nodes() if r.node_id in trusted and (is_healthy or r.silence is None)]
+    voters = [record for record in status.live_nodes() if record.node_id in trusted]
+    # A healthy quorum tolerates a short silence, so that the result does not change with every missed answer.
+    if status.quorum.verdict is Verdict.DEGRADED:
+        observed = view_recorded_service(context)
+        voters = [record for record in voters if is_working(observed, record, context.now)]
+    if not voters:
+        return None
     exposures = {domain: _exposure(context.observation, voters, len(trusted), key) for domain, key in _KEYS.items()}
     return Outlook(exposures, unavailable=len(trusted) - len(voters))
 

@@ -39,14 +39,13 @@ from ccf_operator.domain.presentation.network_advice import (
     check_operator_network,
 )
 from ccf_operator.domain.presentation.processor_advice import advise_on_refused_processor
+from ccf_operator.domain.quorum.node_verdict import has_failed, has_reliable_quorum
 from ccf_operator.domain.quorum.quorum_loss import Deadlock, has_lost_majority
 from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes, unrecorded_nodes
 from ccf_operator.domain.quorum.survivors import SETTLE_TIME, judge_deadlock, nodes_without_answer, read_survivor
 from ccf_operator.domain.quorum.unheard_by_primary import (
     describe_unheard,
-    has_reliable_quorum,
     nodes_unheard_by_primary,
-    nodes_without_primary,
     replies_to_primary,
 )
 from ccf_operator.domain.sentences import join_sentences
@@ -224,10 +223,8 @@ def advise_on_degraded_service(context: ReadOnlyContext, observed: ServiceView) 
     silent = [record for record in silent_nodes(context, observed) if record.node_id in known]
     living = [record for record in silent if is_reported_running(context, record)]
     maybe_lost = [record for record in silent if record not in living]
-    unheard = nodes_unheard_by_primary(context, observed, context.status.service_nodes())
-    unheard += [
-        record for record in nodes_without_primary(context.status, observed, context.now) if record not in unheard
-    ]
+    failed = (record for record in context.status.service_nodes() if has_failed(record, context.now))
+    unheard = [record for record in failed if record.node_id in known and context.answers(record) is not None]
     can_replace = bool(unheard) and has_reliable_quorum(context, observed)
     if can_replace and not silent and all(replies_to_primary(observed, record) for record in unheard):
         return _end_stalled(context, unheard[0])

@@ -10,16 +10,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.api.service_status import Participation
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import ApplyRecoveryBudget, ApplyTrustedBudget, Effect, RemoveRecoveryBudget
 from ccf_operator.domain.nodes.records import current_configuration, voting_node_ids
 from ccf_operator.domain.quorum.eviction_protection import eviction_risk, has_recovery_role
+from ccf_operator.domain.quorum.node_verdict import is_working
 from ccf_operator.domain.quorum.quorum_loss import majority
+from ccf_operator.domain.quorum.service import view_recorded_service
 from ccf_operator.model import labels
-
-_PARTICIPATING = (None, Participation.PRIMARY, Participation.BACKUP)
 
 
 def budget_changes(context: ReadOnlyContext, evictable: int) -> Iterator[Effect]:
@@ -59,16 +58,21 @@ def _counted_without_vote(context: ReadOnlyContext) -> int:
         if pod is None or pod.deleting or pod.labels.get(labels.TRUSTED) != "true" or has_recovery_role(pod):
             continue
         if record.node_id in voters:
-            count += pod.ready and not _participates(status, record)
+            count += pod.ready and not _votes(context, record)
         else:
             count += pod.ccf.running
     return count
 
 
-def _participates(status: NetworkStatus, record: NodeRecord) -> bool:
-    """Return whether nothing suggests that a node has stopped voting."""
-    is_running = record.ended is None and record.stop is None and record.silence is None
-    return is_running and all(one.state in _PARTICIPATING for one in status.quorum.evidence if one.node == record.name)
+def _votes(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a node works and keeps running. In a recovery, it is enough that the node responds."""
+    if context.status.attempt is not None:
+        return _responds(record)
+    return _responds(record) and is_working(view_recorded_service(context), record, context.now)
+
+
+def _responds(record: NodeRecord) -> bool:
+    return record.ended is None and record.stop is None and record.silence is None
 
 
 def min_available(status: NetworkStatus, evictable: int) -> int | None:
@@ -97,5 +101,5 @@ def min_available(status: NetworkStatus, evictable: int) -> int | None:
 def _voting_winner(status: NetworkStatus) -> NodeRecord | None:
     attempt = status.attempt
     winner = status.node(attempt.winner.node) if attempt is not None and attempt.winner is not None else None
-    votes = winner is not None and winner.node_id in voting_node_ids(status) and _participates(status, winner)
+    votes = winner is not None and winner.node_id in voting_node_ids(status) and _responds(winner)
     return winner if votes else None

@@ -15,7 +15,7 @@ from ccf_operator.api.service_status import Configuration, HighWaterMark, Servic
 from ccf_operator.api.spec import ServiceIdentity
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
-from ccf_operator.ccf.node_responses import ConsensusConfig, ConsensusDetails, NodeAnswers
+from ccf_operator.ccf.node_responses import Ack, ConsensusConfig, ConsensusDetails, NodeAnswers
 from ccf_operator.ccf.states import LeadershipState, MembershipState, ServiceState, StartupState
 from ccf_operator.ccf.versions.upgrades import updated_versions
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
@@ -59,6 +59,13 @@ class ServiceView:
     def leader(self) -> NodeAnswers | None:
         """The answers of the agreed primary."""
         return self.answers.get(self.primary) if self.primary is not None else None
+
+    def ack_of(self, node: str | None) -> Ack | None:
+        """Return the last acknowledgement that the primary has received from another node, if it reports one."""
+        leader = self.leader
+        if leader is None or leader.consensus is None or node is None or node == leader.node_id:
+            return None
+        return leader.consensus.acks.get(node)
 
     def testimonies(self) -> tuple[Testimony, ...]:
         """Return each node's evidence for or against a quorum loss."""

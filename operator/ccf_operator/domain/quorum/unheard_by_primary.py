@@ -6,10 +6,8 @@ Node-to-node traffic uses its own port and DNS names, so it can fail while the o
 from __future__ import annotations
 
 from collections.abc import Iterable
-from datetime import datetime, timedelta
 
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.quorum.service import ServiceView, recently_heard
@@ -40,22 +38,6 @@ def nodes_unheard_by_primary(
     ]
 
 
-def nodes_without_primary(status: NetworkStatus, observed: ServiceView, now: datetime) -> list[NodeRecord]:
-    """Return the nodes that have reported no primary for `UNHEARD_MS`, although the service has one."""
-    since = {evidence.node: evidence.at for evidence in status.quorum.evidence}
-    return [
-        record
-        for record in status.service_nodes()
-        if record.ended is None
-        and observed.leader is not None
-        and (answers := observed.answers.get(record.name)) is not None
-        and answers.consensus is not None
-        and answers.consensus.primary_id is None
-        and record.name in since
-        and now - since[record.name] >= timedelta(milliseconds=UNHEARD_MS)
-    ]
-
-
 def replies_to_primary(observed: ServiceView, record: NodeRecord) -> bool:
     """Return whether messages pass between a node and the primary in both directions.
 
@@ -63,20 +45,6 @@ def replies_to_primary(observed: ServiceView, record: NodeRecord) -> bool:
     """
     leader = observed.leader
     return leader is not None and leader.consensus is not None and record.node_id in recently_heard(leader.consensus)
-
-
-def has_reliable_quorum(context: ReadOnlyContext, observed: ServiceView) -> bool:
-    """Return whether every configuration has a majority of own nodes that follow the primary and keep running."""
-    reliable = set()
-    for record in context.status.service_nodes():
-        pod = context.pod(record)
-        if record.ended or record.stop or pod is None or pod.deleting or pod.disruption:
-            continue
-        answers = observed.answers.get(record.name)
-        has_primary = answers is not None and answers.consensus is not None and answers.consensus.primary_id is not None
-        if record.name == observed.primary or (has_primary and replies_to_primary(observed, record)):
-            reliable.add(record.node_id)
-    return observed.is_quorum(reliable)
 
 
 def describe_unheard(observed: ServiceView) -> str:

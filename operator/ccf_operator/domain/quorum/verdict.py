@@ -8,7 +8,6 @@ from datetime import datetime
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import Command
 from ccf_operator.api.service_status import Participation, QuorumEvidence, QuorumStatus, Verdict
-from ccf_operator.api.spec import Recovery
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.ownership import describe_foreign_nodes
@@ -21,6 +20,7 @@ from ccf_operator.domain.nodes.unresponsive import (
     unresponsive_nodes,
 )
 from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.quorum.node_verdict import has_failed
 from ccf_operator.domain.quorum.quorum_loss import Deadlock, QuorumLoss, judge_loss, possible_configurations
 from ccf_operator.domain.quorum.service import ServiceView, possibly_trusted, terminated_nodes, unrecorded_nodes
 from ccf_operator.domain.quorum.survivors import judge_deadlock
@@ -74,7 +74,7 @@ def judge_quorum(context: ReadOnlyContext, observed: ServiceView, loss: QuorumLo
     evidence = _with_earlier_times(context.status, before.evidence, _evidence(context, observed))
     unseen_since = None if observed.primary is not None else before.unseen_since or context.now
     if unseen_since is None:
-        missing = [one.node for one in evidence if _is_missing(context.spec.recovery, observed, one, context.now)]
+        missing = [one.node for one in evidence if _is_missing(context, observed, one)]
         verdict = Verdict.DEGRADED if missing else Verdict.HEALTHY
         message = f"Node {observed.primary} is the primary."
         if missing:
@@ -124,11 +124,14 @@ def _describe_unresponsive(context: ReadOnlyContext) -> str:
     return describe_all_unresponsive(unresponsive_nodes(context.status.service_nodes(), context.now))
 
 
-def _is_missing(recovery_spec: Recovery, observed: ServiceView, node: QuorumEvidence, now: datetime) -> bool:
-    """Return whether a node has terminated, or has not followed the current primary for the quorum loss window."""
+def _is_missing(context: ReadOnlyContext, observed: ServiceView, node: QuorumEvidence) -> bool:
+    """Return whether a node has terminated or failed, or has not followed the primary for the quorum loss window."""
+    record = context.status.node(node.node)
+    if node.state is Participation.ENDED or (record is not None and has_failed(record, context.now)):
+        return True
     if observed.leader is not None and node.primary == observed.leader.node_id:
         return False
-    return node.state is Participation.ENDED or now - node.at >= recovery_spec.quorum_loss_window
+    return context.now - node.at >= context.spec.recovery.quorum_loss_window
 
 
 def _evidence(context: ReadOnlyContext, observed: ServiceView) -> Iterator[QuorumEvidence]:

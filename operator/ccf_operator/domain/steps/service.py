@@ -16,6 +16,7 @@ from ccf_operator.domain.nodes.scrubbing import (
     removed_generations,
 )
 from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.quorum.absence import updated_absence
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.quorum.service import (
     ServiceView,
@@ -45,8 +46,11 @@ def update_service(draft: Draft, service: ServiceView) -> None:
 
 
 def update_quorum_records(draft: Draft, service: ServiceView, loss: QuorumLoss) -> None:
-    """Record the quorum verdict and the high-water mark."""
+    """Record the absent nodes, the quorum verdict that counts them, and the high-water mark."""
     status = draft.status
+    for record in status.live_nodes():
+        if record.attempt is None and status.service.opened_at is not None:
+            record.absence = updated_absence(draft, service, record)
     if status.service.public_key is not None and (status.attempt is None or status.attempt.winner is None):
         quorum = judge_quorum(draft, service, loss)
         draft.add(*verdict_events(status.quorum, quorum))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from ccf_operator.api.confidential import FIXED_ZONE
-from ccf_operator.api.node_status import Silence
+from ccf_operator.api.node_status import NodeAbsence
 from ccf_operator.api.placement_status import NodeMove, PlacementStatus, RebalanceFailure
 from ccf_operator.api.service_status import QuorumStatus, Verdict
 from ccf_operator.domain.observation import HostView
@@ -80,7 +80,9 @@ def test_without_permission_to_read_kubernetes_nodes_only_the_hosts_are_known(wo
     assert summarize_placement(network).message == wording
 
 
-@pytest.mark.parametrize(("field", "value"), [("ended", terminated()), ("silence", Silence(since=at(0)))])
+@pytest.mark.parametrize(
+    ("field", "value"), [("ended", terminated()), ("absence", NodeAbsence(cause="Hung", since=at(-60)))]
+)
 @pytest.mark.parametrize(("used", "survives"), [("a1 b1 c1", False), ("a1 b1 c1 d1 e1", True)])
 def test_an_unavailable_node_counts_as_already_lost(field, value, used, survives):
     network = placed(used, status={"quorum": QuorumStatus(verdict=Verdict.DEGRADED)})

@@ -3,21 +3,23 @@ from __future__ import annotations
 import pytest
 
 from ccf_operator.api.node_status import Command
-from ccf_operator.api.service_status import Participation
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.effects import ApplyRecoveryBudget, ApplyTrustedBudget, Effect, RemoveRecoveryBudget
 from ccf_operator.domain.nodes.records import label_changes
 from ccf_operator.domain.quorum.disruption_budgets import budget_changes, min_available
 from ccf_operator.model import labels
 from unit.domain.given import (
+    answers,
     attempt,
     candidate,
     chosen_node,
+    config,
     configuration,
     context,
     node_id,
     pod,
-    quorum_without,
+    quorum,
     record,
     service,
     spec,
@@ -116,10 +118,13 @@ def test_no_node_is_evicted_while_the_configuration_changes(committed: str, pend
     assert [one.pod for one in label_changes(of) if (labels.TRUSTED, "true") in one.labels] == nodes
 
 
-@pytest.mark.parametrize("state", [Participation.SILENT, Participation.NO_PRIMARY])
+@pytest.mark.parametrize("response", [NodeAnswers(), answers("c", configs=[config(*"abc")])], ids=["silent", "cut off"])
 @pytest.mark.parametrize("ready", [True, False])
-def test_no_eviction_is_allowed_while_a_node_does_not_vote(state: Participation, ready: bool) -> None:
-    of = status(*map(record, "abc"), configuration=configuration(*"abc"), quorum=quorum_without("c", state))
+def test_no_eviction_is_allowed_while_a_node_does_not_vote(response: NodeAnswers, ready: bool) -> None:
+    of = status(*map(record, "abc"), configuration=configuration(*"abc"))
+    responses = {**quorum("a", "b", members="abc"), "c": response}
     pods = {name: pod(name, labels={labels.TRUSTED: "true"}, ready=ready or name != "c") for name in "abc"}
 
-    assert ApplyTrustedBudget(sum(one.ready for one in pods.values())) in budget_changes(context(of, pods=pods), 1)
+    assert ApplyTrustedBudget(sum(one.ready for one in pods.values())) in budget_changes(
+        context(of, pods=pods, answers=responses), 1
+    )

@@ -16,6 +16,7 @@ from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.quorum.unheard_by_primary import nodes_unheard_by_primary
 from ccf_operator.domain.quorum.verdict import judge_quorum, judge_service_loss
+from ccf_operator.domain.steps.service import update_quorum_records
 from unit.domain.given import (
     answers,
     at,
@@ -83,7 +84,7 @@ def test_unheard_node_appears_in_the_evidence_and_the_next_step(wording) -> None
     first.status.quorum = judge_quorum(first, view(first), judge_service_loss(first, view(first)))
     ctx = context_with(first.status, with_ack_age(45_000), after=60)
     service_view = view(ctx)
-    ctx.status.quorum = judge_quorum(ctx, service_view, judge_service_loss(ctx, service_view))
+    update_quorum_records(ctx, service_view, judge_service_loss(ctx, service_view))
     assert ctx.status.quorum.verdict is Verdict.DEGRADED
     details = {one.node: one.detail for one in ctx.status.quorum.evidence}
     assert [node for node, detail in details.items() if detail] == ["c"]
@@ -99,8 +100,8 @@ def summary_after(seconds, responses, nodes=NODES, members="abc", **observed):
     """Return the summary after the nodes have given the same responses for this long."""
     current = status(*nodes, configuration=configuration(*members))
     for after in (0, seconds):
-        ctx = context_with(current, responses, after=after, **observed)
-        ctx.status.quorum = judge_quorum(ctx, view(ctx), judge_service_loss(ctx, view(ctx)))
+        ctx = context_with(current, responses, after=after, watched_since=at(0), **observed)
+        update_quorum_records(ctx, view(ctx), judge_service_loss(ctx, view(ctx)))
         current = ctx.status
     return summarize(ctx, view(ctx), None, MembershipChanges())
 

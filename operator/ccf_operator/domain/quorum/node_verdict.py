@@ -1,0 +1,87 @@
+"""Judges whether a node works. Traffic, fault tolerance, disruption budgets, advice and replacement all use this.
+
+`absence.py` collects the evidence that a node has failed.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+from enum import Enum, auto
+
+from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.ccf.states import MembershipState
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.quorum.service import ServiceView
+from ccf_operator.domain.quorum.unheard_by_primary import UNHEARD_MS, replies_to_primary
+
+FAILED_AFTER = timedelta(milliseconds=UNHEARD_MS)
+"""How long a node must be absent to count as failed. An election or a busy moment is shorter."""
+
+
+class NodeVerdict(Enum):
+    """Whether a node works."""
+
+    WORKING = auto()
+    """The node is trusted and follows the primary, or is the primary."""
+    UNKNOWN = auto()
+    """There is no evidence either way, as during an election or if only the operator cannot reach the node."""
+    FAILED = auto()
+    """The node may be running, but it takes no part. Its record's `absence` has the cause."""
+    TERMINATED = auto()
+
+
+def judge_node(observed: ServiceView, record: NodeRecord, now: datetime) -> NodeVerdict:
+    """Return the verdict on a node of the `observed` service."""
+    if record.ended is not None:
+        return NodeVerdict.TERMINATED
+    if has_failed(record, now):
+        return NodeVerdict.FAILED
+    return NodeVerdict.WORKING if follows_primary(observed, record) else NodeVerdict.UNKNOWN
+
+
+def is_working(observed: ServiceView, record: NodeRecord, now: datetime) -> bool:
+    """Return whether a node's verdict is `WORKING`."""
+    return judge_node(observed, record, now) is NodeVerdict.WORKING
+
+
+def has_failed(record: NodeRecord, now: datetime) -> bool:
+    """Return whether a node's verdict is `FAILED`. That depends only on its record."""
+    return record.ended is None and record.absence is not None and now - record.absence.since >= FAILED_AFTER
+
+
+def follows_primary(observed: ServiceView, record: NodeRecord) -> bool:
+    """Return whether a node is trusted and reports that it follows the primary. Its replies may still be lost."""
+    answers, leader = observed.answers.get(record.name), observed.leader
+    if answers is None or answers.consensus is None or leader is None:
+        return False
+    follows = answers.consensus.primary_id == leader.node_id and answers.consensus.membership == MembershipState.ACTIVE
+    return follows and record.node_id in observed.trusted
+
+
+def is_behind(context: ReadOnlyContext, observed: ServiceView, node: str | None) -> bool:
+    """Return whether a node lacks transactions that an earlier reconcile saw committed.
+
+    The current commit point is not used, because a busy primary is always slightly ahead.
+    """
+    mark = context.observation.status.high_water_mark
+    ack = observed.ack_of(node)
+    if mark is None or ack is None:
+        return False
+    return mark.service == context.status.service.public_key and ack.seqno < mark.tx_id.seqno
+
+
+def has_reliable_quorum(context: ReadOnlyContext, observed: ServiceView) -> bool:
+    """Return whether every configuration has a majority of own nodes that work, are up to date and keep running."""
+    reliable = {record.node_id for record in context.status.service_nodes() if _is_reliable(context, observed, record)}
+    return observed.primary is not None and observed.is_quorum(reliable)
+
+
+def _is_reliable(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> bool:
+    pod = context.pod(record)
+    if record.stop is not None or pod is None or pod.deleting or pod.disruption:
+        return False
+    if not is_working(observed, record, context.now):
+        return False
+    if record.name == observed.primary:
+        return True
+    return replies_to_primary(observed, record) and not is_behind(context, observed, record.node_id)

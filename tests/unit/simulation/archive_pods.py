@@ -105,7 +105,7 @@ class ArchivePod:
         ccf = self.cluster.ccf
         node = ccf.processes.get(self.order.node or "")
         leader = ccf.leader(self.order.service)
-        return timedelta(0) if node and leader and node.runs and node.side == leader.side else None
+        return timedelta(0) if node and leader and node.runs and node.is_connected_to(leader) else None
 
     def signal(self) -> None:
         """Do one step of the thread that exchanges heartbeats and acknowledgements."""

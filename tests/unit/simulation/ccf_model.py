@@ -121,6 +121,18 @@ class Process:
     target: str | None = None
     alive: bool = True
     frozen: bool = False
+    """Whether it hangs, as after SIGSTOP. Only SIGKILL terminates it."""
+    waits_for_disk: bool = False
+    """Whether it hangs in a write. No signal terminates it until the write returns."""
+    is_kill_pending: bool = False
+    drops_incoming: bool = False
+    """Whether the messages from its peers are lost."""
+    drops_outgoing: bool = False
+    """Whether its messages to its peers are lost."""
+    rejects_entries: bool = False
+    """Whether it replies to the primary but accepts no entry (CCF facts §14.6). It still votes."""
+    acks: dict[str, Ack] = field(default_factory=dict)
+    """What it has received from each node since it became the primary."""
     mute: bool = False
     slow: bool = False
     answers_after: float = 0.0
@@ -171,7 +183,14 @@ class Process:
 
     @property
     def runs(self) -> bool:
-        return self.alive and not self.frozen
+        return self.alive and not self.frozen and not self.waits_for_disk
+
+    def reaches(self, other: Process) -> bool:
+        """Return whether the network delivers its messages to `other`."""
+        return self is other or (self.side == other.side and not self.drops_outgoing and not other.drops_incoming)
+
+    def is_connected_to(self, other: Process) -> bool:
+        return self.reaches(other) and other.reaches(self)
 
     def append(self, entry: Entry) -> None:
         self.disk.entries.append(entry)
@@ -183,6 +202,12 @@ class Process:
         if self.alive and self.cached_in_vm:
             self.disk.lose_cache(self.cached_in_vm)
         self.alive = self.leads = False
+
+    def kill(self) -> None:
+        if self.waits_for_disk:
+            self.is_kill_pending = True
+        else:
+            self.terminate()
 
     def take(self, log: Log) -> None:
         """Copy the primary's log, and discard conflicting entries."""
@@ -274,7 +299,7 @@ class Ccf:
         return [
             p
             for p in self.processes.values()
-            if p.runs and p.side == process.side and (p.node_id in nodes or service_of(p.log) == key)
+            if p.runs and p.is_connected_to(process) and (p.node_id in nodes or service_of(p.log) == key)
         ]
 
     def leader(self, key: str | None) -> Process | None:
@@ -285,13 +310,15 @@ class Ccf:
         return None
 
     def _has_quorum(self, process: Process) -> bool:
-        there = {p.node_id for p in self.group(process)}
+        there = {p.node_id for p in self.group(process) if p.view <= process.view}
         return all(majority_of(nodes, there) for _, nodes in process.active())
 
-    def tick(self) -> None:
+    def tick(self, seconds: float = 0) -> None:
         """Advance one step: primaries step down, nodes hold elections, joiners register, and logs replicate."""
         for process in list(self.processes.values()):
             process.unwritten = 0
+            if process.leads:
+                process.acks = {node: _aged(ack, seconds) for node, ack in process.acks.items()}
             if process.leads and process.runs and not self._has_quorum(process):
                 process.become_follower()
         for process in sorted(self.processes.values(), key=lambda p: (last_tx_id(p.log), p.pod), reverse=True):
@@ -311,8 +338,10 @@ class Ccf:
 
     def _maybe_elect(self, process: Process) -> None:
         group = self.group(process)
-        mine = [p for p in group if p.leads]
-        if any(self._has_quorum(p) and p.view >= process.view for p in mine):
+        if leaders := [p for p in group if p.leads and self._has_quorum(p) and p.view >= process.view]:
+            gets_heartbeats = process.node_id in self._known(leaders[0]) and not process.rejects_entries
+            if not process.leads and not gets_heartbeats:
+                process.primary = None
             return
         if not any(process.node_id in nodes for _, nodes in process.active()):
             return  # A retiring node can still become primary (CCF facts §7.2).
@@ -326,20 +355,37 @@ class Ccf:
             process.discard_unsigned()
             process.view = max(p.view for p in group) + 1
             process.leads, process.primary = True, process.node_id
+            process.acks = {}
+            process.rejects_entries = False
             process.append(Entry(process.view, self._new("election"), elected=True))
 
     def spread(self, leader: Process, to: Iterable[Process] | None = None) -> None:
         """Replicate to the followers that are not slow, and commit."""
-        for follower in self.group(leader) if to is None else to:
-            known = follower is not leader and follower.node_id in self._known(leader)
-            if not known or follower.slow or follower.view > leader.view:
+        known = self._known(leader) - {leader.node_id}
+        reached = [p for p in self.processes.values() if p.runs and leader.reaches(p)]
+        for follower in reached if to is None else [p for p in to if p.runs and leader.reaches(p)]:
+            if follower.node_id not in known or follower.slow or follower.view > leader.view:
+                continue
+            if follower.rejects_entries:
+                follower.view, follower.primary, follower.leads = leader.view, None, False
                 continue
             follower.take(leader.log[: follower.gets])
             follower.view, follower.primary, follower.leads = leader.view, leader.node_id, False
         self._commit(leader)
-        for follower in self.group(leader):
+        leader.acks = self._acks(leader)
+        for follower in reached:
             if follower.primary == leader.node_id and follower.log == leader.log:
                 follower.commit = max(follower.commit, leader.commit)
+
+    def _acks(self, process: Process) -> dict[str, Ack]:
+        """Return an entry for every other node in the active configurations. Only a primary receives replies."""
+        acks = {node: process.acks.get(node, Ack(0, 0)) for node in sorted(self._known(process) - {process.node_id})}
+        if not process.leads:
+            return {node: Ack(ack.seqno, 0) for node, ack in acks.items()}
+        for peer in self.group(process):
+            if peer.node_id in acks and peer.view <= process.view:
+                acks[peer.node_id] = Ack(acks[peer.node_id].seqno if peer.rejects_entries else len(peer.log), 10)
+        return acks
 
     def _known(self, leader: Process) -> frozenset[str]:
         return frozenset[str]().union(*(nodes for _, nodes in leader.active()))
@@ -356,10 +402,10 @@ class Ccf:
 
     def _ask_to_join(self, joiner: Process) -> None:
         target = self.processes.get(joiner.target or "")
-        if target is None or not target.runs or target.side != joiner.side or not target.log:
+        if target is None or not target.runs or not target.is_connected_to(joiner) or not target.log:
             return
         leader = self.leader(service_of(target.log))
-        if leader is None or leader.side != joiner.side:
+        if leader is None or not leader.is_connected_to(joiner):
             return
         if joiner.certificate != f"PEM {service_of(leader.log)}":
             joiner.alive = False  # It cannot verify the certificate of its join target (CCF facts §7.1).
@@ -413,7 +459,7 @@ class Ccf:
     # Node responses
 
     def answers(self, process: Process) -> NodeAnswers:
-        if process.mute or process.frozen:
+        if process.mute or process.frozen or process.waits_for_disk:
             return NodeAnswers(
                 problem="timed out", silence=ConnectionFailure(UnresponsiveCause.NO_REPLY, "connected, then nothing")
             )
@@ -449,7 +495,7 @@ class Ccf:
             nodes=tuple(self._rows(process)),
             consensus=ConsensusDetails(
                 configs=tuple(ConsensusConfig(n, n, nodes) for n, nodes in process.active()),
-                acks={p.node_id: Ack(len(p.log), 10) for p in self.group(process) if p is not process},
+                acks=self._acks(process),
                 membership="Retired" if removed else "Active",
                 leadership="Leader" if process.leads else "Follower",
                 primary_id=primary,
@@ -505,6 +551,10 @@ class Ccf:
     def _rows_gone(self, process: Process) -> frozenset[str]:
         """Return the deleted rows that a node knows of. A removed node receives no more updates."""
         return frozenset(self.rows_gone) if process.node_id in process.nodes() else frozenset()
+
+
+def _aged(ack: Ack, seconds: float) -> Ack:
+    return Ack(ack.seqno, ack.last_received_ms + round(seconds * 1000))
 
 
 def _node_state(process: Process) -> str:

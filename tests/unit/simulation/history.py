@@ -173,7 +173,7 @@ class History:
             answers={
                 pod.name: self._answers(pod, pod.process)
                 for pod in running
-                if pod.process is not None and pod.process.alive and self._reachable(pod)
+                if pod.process is not None and (pod.process.alive or not self._reachable(pod))
             },
             syncs=self.cluster.sync_reports(self.now),
             operator=OperatorView(pods=len(running), networks=2, unreached_since=self.cut_off_since),
@@ -193,7 +193,7 @@ class History:
         self.cut_off_since = self.cut_off_since or self.now
 
     def _answers(self, pod: Pod, process: Process) -> NodeAnswers:
-        if self.cut_off_since is not None:
+        if self.cut_off_since is not None or not self._reachable(pod):
             return NO_RESPONSE
         record = self.status.node(pod.name)
         known = record.node_id if record is not None else None
@@ -362,10 +362,10 @@ class History:
                     pod.sidecars = {sidecar.name: ContainerView() for sidecar in planned.pods.sidecars}
             case fx.UngatePod(name, uid):
                 self.cluster.ungate(name, uid)
-            case fx.DeletePod(name, uid, _):
+            case fx.DeletePod(name, uid, grace_seconds):
                 self.invariants.rule_2_needed_nodes_are_not_stopped(self, name, uid, status)
                 self.invariants.record_stop_by_operator(self, name, uid, status)
-                self.cluster.delete_pod(name, uid)
+                self.cluster.delete_pod(name, uid, grace_seconds)
             case fx.ReleasePod(name, uid):
                 self.invariants.rule_2_running_pods_are_not_released(self, name, uid, status)
                 self.cluster.release_pod(name, uid)
@@ -410,7 +410,7 @@ class History:
         self.cluster.tick(self.now)
         if had_claims:
             self._record_last_claim()
-        self.ccf.tick()
+        self.ccf.tick(seconds)
         self.check()
 
     def settle(self, passes: int = 80) -> None:
@@ -651,6 +651,12 @@ class History:
     def kill(self, name: str) -> None:
         self.cluster.kill(name)
 
+    def hang_disk(self, name: str) -> str:
+        """Hang the disk of a pod, and return the name of its PVC."""
+        volume = self.cluster.pods[name].volume
+        self.cluster.hang_disk(volume, self.now)
+        return volume
+
     def delete_by_hand(self, name: str) -> None:
         self.cluster.delete_pod(name, self.cluster.pods[name].uid)
 
@@ -730,12 +736,14 @@ class History:
             pod.impostor, pod.sync_hangs_since = False, None
         for process in self.ccf.processes.values():
             process.frozen = process.mute = process.slow = False
+            process.drops_incoming = process.drops_outgoing = process.rejects_entries = False
             process.answers_after = 0.0
             process.side = 0
             process.gets = 10**6
         self.ccf.next_joiners_get.clear()
         for volume in self.cluster.claims:
             self.cluster.drain(volume)
+            self.cluster.thaw_disk(volume)
 
     def correct_image(self, image: str = IMAGE) -> None:
         """Set the spec's image, which causes pods that have not started to be recreated."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from ccf_operator.api.durability import Durability
 from ccf_operator.api.node_status import Command, NodePlatform, NodeRecord, PodState
@@ -28,6 +28,7 @@ from ccf_operator.domain.staging_pods import needs_staging_pod
 from ccf_operator.kube.parsing import pod_labels
 from ccf_operator.model import labels, names
 from ccf_operator.model.txid import TxID
+from ccf_operator.render.pod import GRACE_SECONDS
 from simulator.versions import Version
 from unit.simulation.ccf_model import (
     Ccf,
@@ -147,6 +148,11 @@ class Pod:
     """Whether this is a staging pod, which runs only `stage`."""
     is_gated: bool = False
     sync_hangs_since: datetime | None = None
+    stage_hangs: bool = False
+    """Whether `stage` waits for a disk that hangs. It cannot be killed."""
+    grace_seconds: int = GRACE_SECONDS
+    killed_at: datetime | None = None
+    """When the kubelet sends SIGKILL, because the process did not react to SIGTERM."""
     sidecars: dict[str, ContainerView] = field(default_factory=dict)
 
     @property
@@ -209,6 +215,8 @@ class Claim:
     annotations: dict[str, str] = field(default_factory=dict)
     full: bool = False
     """Whether the volume has no free space."""
+    hangs: bool = False
+    """Whether all I/O on the volume blocks, on any host."""
     damage: int | None = None
     """If the ledger is damaged, the number of entries that a survey finds intact."""
     looks_empty: bool = False
@@ -292,6 +300,8 @@ class Kubernetes:
         """How many unsynced entries a pod with its own VM loses when it terminates."""
         self.sidecar_faults: dict[str, ContainerView] = {}
         """The state that a sidecar with this name gets instead of starting. The kubelet retries while it waits."""
+        self._grace_left: dict[str, timedelta] = {}
+        """The time until SIGKILL, by pod name."""
         self.uids = 0
         self.network_uid = FIRST_UID
         self.identity: IdentityView | None = None
@@ -393,13 +403,14 @@ class Kubernetes:
         nodes = {pod.name for pod in self.pods.values() if pod.volume == volume and pod.machine is not None}
         return nodes | {name for name, pod in self.scanners.items() if pod.volume == volume and pod.found is not None}
 
-    def delete_pod(self, name: str, uid: str) -> None:
+    def delete_pod(self, name: str, uid: str, grace_seconds: int | None = None) -> None:
         self.probes.delete(name, uid)
         if name in self.scanners and self.scanners[name].uid == uid:
             del self.scanners[name]
         pod = self.pods.get(name)
         if pod is not None and pod.uid == uid:
             pod.deleting = True
+            pod.grace_seconds = min(pod.grace_seconds, grace_seconds or GRACE_SECONDS)
             self._remove_if_done(pod)
 
     def release_pod(self, name: str, uid: str) -> None:
@@ -440,6 +451,7 @@ class Kubernetes:
     # Controllers and kubelets
 
     def tick(self, now: datetime) -> None:
+        self._grace_left.clear()
         for pod in self.pods_and_orphans():
             if pod.durability is Durability.PERIODIC and pod.process is not None and pod.sync_hangs_since is None:
                 pod.process.disk.sync()  # The sync also runs once after CCF has exited.
@@ -458,7 +470,7 @@ class Kubernetes:
                 self._sync(pod, machine, now)
         for scanner in self.scanners.values():
             claim = self.claims.get(scanner.volume)
-            machine = self._helper_host(scanner, claim) if claim is not None else None
+            machine = self._helper_host(scanner, claim) if claim is not None and not claim.hangs else None
             if claim is None or machine is None or not machine.works or not machine.exists or machine.tainted:
                 continue
             scanner.done_at = scanner.done_at or now
@@ -561,25 +573,10 @@ class Kubernetes:
         if pod.rejected is not None:
             self._report_rejected(pod, now)
             return
-        if pod.process is None and pod.stage_code is None:
-            if pod.stuck is not None:
-                pod.never_started = pod.never_started or pod.deleting
-                return
-            if pod.deleting and pod.follows_staging_pod:
-                pod.never_started = True
-                return
-            if pod.deleting:
-                pod.stage_code = 137
-                return
-            if pod.volume not in self.claims or pod.record.name not in self.config_maps:
-                return  # The kubelet waits for the PVC and the ConfigMap.
-            if not pod.follows_staging_pod:
-                self._stage(pod)
-            if not pod.is_staging and pod.stage_code in (None, 0):
-                self._start_ccf(pod)
+        if pod.process is None and pod.stage_code is None and not pod.stage_hangs:
+            self._start_containers(pod)
         if pod.process is not None and pod.process.alive and pod.deleting:
-            self._end(pod.process)
-            pod.seen = ContainerView(started_at=now, terminated=Terminated(0, "Completed"))
+            self._stop(pod, pod.process, now)
         elif pod.process is not None and pod.process.alive:
             pod.seen = ContainerView(running=True, started_at=pod.seen.started_at or now)
             for name, view in pod.sidecars.items():
@@ -588,6 +585,40 @@ class Kubernetes:
         elif pod.process is not None and pod.seen.terminated is None:
             pod.seen = ContainerView(started_at=now, terminated=_ccf_termination(pod))
 
+    def _start_containers(self, pod: Pod) -> None:
+        if pod.stuck is not None:
+            pod.never_started = pod.never_started or pod.deleting
+            return
+        if pod.deleting and pod.follows_staging_pod:
+            pod.never_started = True
+            return
+        if pod.deleting:
+            pod.stage_code = 137
+            return
+        if pod.volume not in self.claims or pod.record.name not in self.config_maps:
+            return  # The kubelet waits for the PVC and the ConfigMap.
+        if self.claims[pod.volume].hangs:
+            pod.stage_hangs = not pod.follows_staging_pod
+            return
+        if not pod.follows_staging_pod:
+            self._stage(pod)
+        if not pod.is_staging and pod.stage_code in (None, 0):
+            self._start_ccf(pod)
+
+    def _stop(self, pod: Pod, process: Process, now: datetime) -> None:
+        """Send SIGTERM, and SIGKILL after the grace period."""
+        if process.runs:
+            self._end(process)
+            pod.seen = ContainerView(started_at=now, terminated=Terminated(0, "Completed"))
+            return
+        pod.killed_at = pod.killed_at or now + timedelta(seconds=pod.grace_seconds)
+        if now < pod.killed_at:
+            self._grace_left[pod.name] = pod.killed_at - now
+            return
+        self._end(process)
+        if not process.alive:
+            pod.seen = ContainerView(started_at=now, terminated=Terminated(137, "Error"))
+
     def _report_rejected(self, pod: Pod, now: datetime) -> None:
         """Stop a rejected pod and report its termination, at the time that `reports` selects."""
         if pod.process is None:
@@ -595,7 +626,7 @@ class Kubernetes:
         elif pod.deleting or pod.reports == "now":
             ran = pod.process.alive
             self._end(pod.process)
-            if pod.reports != "never":
+            if pod.reports != "never" and not pod.process.alive:
                 pod.seen = ContainerView(terminated=Terminated(137, "Error" if ran else "ContainerStatusUnknown"))
 
     def _stage(self, pod: Pod) -> None:
@@ -737,7 +768,7 @@ class Kubernetes:
         pod.process.partial, pod.process.startup_seqno = staged.is_partial, staged.snapshot or 0
 
     def _end(self, process: Process) -> None:
-        process.terminate()
+        process.kill()
 
     def collect(self, owner_uid: str) -> None:
         """Garbage-collect the objects of a deleted network, except those that a finalizer holds."""
@@ -776,13 +807,35 @@ class Kubernetes:
         """Free the disk space of a full volume."""
         self.claims[volume].full = False
 
+    def hang_disk(self, volume: str, now: datetime) -> None:
+        """Block all I/O on a volume. A reboot terminates its writer, but does not repair it."""
+        self.claims[volume].hangs = True
+        for pod in self._writers(volume):
+            assert pod.process is not None
+            pod.process.waits_for_disk = True
+            pod.sync_hangs_since = pod.sync_hangs_since or now
+
+    def thaw_disk(self, volume: str) -> None:
+        """Let the blocked I/O finish. A process continues, unless it got SIGKILL in the meantime."""
+        if volume in self.claims:
+            self.claims[volume].hangs = False
+        for pod in self.pods_and_orphans():
+            if pod.volume != volume:
+                continue
+            pod.stage_hangs = False
+            pod.sync_hangs_since = None
+            if pod.process is not None:
+                pod.process.waits_for_disk = False
+                if pod.process.is_kill_pending:
+                    pod.process.terminate()
+
     def power_off(self, name: str, *, unsynced: int = 0) -> None:
         """Cut the power. Each ledger loses up to `unsynced` entries that are not synced, even if CCF has exited."""
         machine = self.machines[name]
         machine.on = False
         for pod in self.pods_and_orphans():
             if pod.machine == name and pod.process is not None and pod.process.alive:
-                self._end(pod.process)
+                pod.process.terminate()
         while machine.cached:
             machine.cached.pop().lose_cache(unsynced)
 
@@ -795,6 +848,8 @@ class Kubernetes:
         self.readmit_host(name)
         for pod in self.pods.values():
             pod.has_lost_sandbox |= pod.machine == name and pod.stuck is PodState.STAGED
+            if pod.machine == name and pod.stage_hangs:
+                pod.stage_hangs, pod.stage_code = False, 255
             reported = pod.seen.terminated is not None or pod.rejected is not None
             if pod.machine == name and pod.process is not None and not reported:
                 pod.seen = ContainerView(terminated=Terminated(255, says))
@@ -839,7 +894,8 @@ class Kubernetes:
             for it in self.ccf.processes.values()
         ]
         scanners = [(name, pod.found) for name, pod in self.scanners.items()]
-        return [*pods, *processes, *scanners, *((name, *c.annotations.values()) for name, c in self.claims.items())]
+        claims = [(name, *claim.annotations.values()) for name, claim in self.claims.items()]
+        return [*pods, *processes, *scanners, *claims, *self._grace_left.items()]
 
     def pod_views(self) -> dict[str, PodView]:
         nodes = {pod.name: _without_init_container(pod, self._view(pod)) for pod in self.pods.values()}
@@ -984,6 +1040,8 @@ def _stage_termination(pod: Pod) -> Terminated:
 
 def _stuck_stage(pod: Pod) -> ContainerView:
     """Return the status that a kubelet reports for `stage` while the model has no exit code for it."""
+    if pod.stage_hangs:
+        return ContainerView(running=True)
     match pod.stuck if pod.machine is not None else None:
         case PodState.PULLING if _lacks_its_image(pod):
             return ContainerView(terminated=Terminated(0))

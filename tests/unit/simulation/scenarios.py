@@ -839,7 +839,7 @@ def administrator_stops_hung_nodes() -> None:
     history.pass_time(60)
     reconcile_until(history, lambda: history.status.reason == "QuorumSuspected")
     history.start_recovery()
-    reconcile_until(history, lambda: history.status.attempt is not None)
+    reconcile_until(history, lambda: history.status.attempt is not None, passes=400)
     heal_and_assert_healthy(history)
 
 

@@ -97,6 +97,7 @@ def test_scaling_down_keeps_a_quorum_without_an_unresponsive_foreign_node(opened
     history = opened()
     foreign = join_by_hand(history)
     foreign.alive = False
+    history.pass_time(6)  # Until then, the primary reports a recent acknowledgement.
     scale_to(history, 1)
     assert_trusted(history, 2, foreign)
     remove_by_hand(history, foreign)

@@ -25,7 +25,7 @@ from ccf_operator.api.decision import DecisionState
 from ccf_operator.api.deletion_status import ReportedDeletion
 from ccf_operator.api.governance_status import GovernanceStatus
 from ccf_operator.api.image_status import ImageRecord
-from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.node_status import NodeRecord, StopReason
 from ccf_operator.api.obstacle_status import Obstacle, UnexpectedAnswer
 from ccf_operator.api.operator_member_status import OperatorMemberStatus, ProposedSnapshot
 from ccf_operator.api.placement_status import PlacementStatus
@@ -450,9 +450,33 @@ class NetworkStatus(StatusModel):
         """Return the live nodes that have caught up with a primary and are not being stopped."""
         return [record for record in self.live_nodes() if record.joined_at is not None and record.stop is None]
 
+    def current_nodes(self) -> Iterator[NodeRecord]:
+        """Return the live nodes that are not removed. To find the users of a volume, use `live_nodes` instead."""
+        return (record for record in self.live_nodes() if not self.is_removed(record))
+
     def service_nodes(self) -> list[NodeRecord]:
-        """Return the nodes of the recorded service, which excludes those of an attempt in progress."""
-        return [record for record in self.nodes if record.attempt is None]
+        """Return the nodes of the recorded service, without removed ones and those of an attempt in progress."""
+        return [record for record in self.nodes if record.attempt is None and not self.is_removed(record)]
+
+    def is_removed(self, record: NodeRecord) -> bool:
+        """Return whether CCF has listed a node as removable, and no configuration contains it (rule 39).
+
+        Such a node counts toward no quorum. It may still be running, and writing to its volume.
+        """
+        return record.stop is StopReason.RETIRED and record.node_id not in self.relevant_node_ids()
+
+    def relevant_node_ids(self) -> set[str | None]:
+        """Return the node IDs of every committed, pending or discovered configuration that may count a quorum."""
+        attempt = self.attempt
+        configurations = [self.configuration, *(prior.configuration for prior in self.prior_networks)]
+        found: set[str | None] = set()
+        if attempt is not None:
+            configurations.append(attempt.network)
+            found.update(attempt.configuration, *attempt.pending, *_discovered_configurations(attempt))
+        for configuration in configurations:
+            if configuration is not None:
+                found.update(configuration.nodes, *configuration.pending)
+        return found
 
     def nodes_on_volume(self, volume: str) -> Iterator[NodeRecord]:
         """Return the recorded nodes that write or wrote to a volume."""
@@ -477,3 +501,11 @@ class NetworkStatus(StatusModel):
     def prior_network(self, opening: Opening) -> PriorNetwork | None:
         """Return the prior network with this `opening`, or None."""
         return next((prior for prior in self.prior_networks if prior.opening is opening), None)
+
+
+def _discovered_configurations(attempt: Attempt) -> Iterator[list[str]]:
+    """Yield the configurations in the candidates' ledgers that are later than the recorded one."""
+    for survey in (candidate.survey for candidate in attempt.candidates if candidate.survey is not None):
+        for seqno, nodes in zip(survey.configuration_seqnos, survey.configurations, strict=False):
+            if seqno > attempt.configuration_seqno:
+                yield nodes

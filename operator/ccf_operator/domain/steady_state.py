@@ -81,12 +81,13 @@ def steady_network(context: ReadOnlyContext) -> SteadyNetwork | None:
         return None
     if _may_have_to_propose(context) or _keeps_snapshot_interval(context):
         return None
-    records = list(status.live_nodes())
+    records = list(status.current_nodes())
     if len(records) != context.spec.nodes or _is_due_soon(context):
         return None
     nodes = [_steady_node(context, record) for record in records]
     # The network is not idle while it has another helper pod, or while CCF lists a node that must be removed.
-    if pods != {record.name for record in records} or _lists_other_nodes(context, records):
+    removed = {record.name for record in status.live_nodes() if status.is_removed(record)}
+    if pods - removed != {record.name for record in records} or _lists_other_nodes(context, records):
         return None
     steady = tuple(node for node in nodes if node is not None)
     if not steady or len(steady) != len(nodes):
@@ -155,7 +156,7 @@ def _keeps_snapshot_interval(context: ReadOnlyContext) -> bool:
     if not interval:
         return False
     has_member = context.spec.governance.operator_member is not None
-    late = (record for record in context.status.live_nodes() if not makes_snapshots_within(record, interval))
+    late = (record for record in context.status.current_nodes() if not makes_snapshots_within(record, interval))
     return any(has_member or supports_snapshot_requests(record) for record in late)
 
 
@@ -184,6 +185,6 @@ def _steady_node(context: ReadOnlyContext, record: NodeRecord) -> SteadyNode | N
 
 
 def _lists_other_nodes(context: ReadOnlyContext, records: list[NodeRecord]) -> bool:
-    known = {record.node_id for record in records}
+    known = {record.node_id for record in context.status.live_nodes()}
     answers = (context.answers(record) for record in records)
     return any(row.node_id not in known for reported in answers if reported is not None for row in reported.nodes)

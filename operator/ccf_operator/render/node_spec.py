@@ -159,7 +159,7 @@ def order(
     sources = file_sources(status, record) if record.command is Command.JOIN else []
     backfill_sources = reversed(sources) if record.backfill is not None else ()
     with_chunks = (one for one in backfill_sources if supports(_reported_version(one), Capability.LEDGER_CHUNKS))
-    healthy = sum(peer.unhealthy is None for peer in status.joined_nodes())
+    healthy = sum(peer.unhealthy is None and peer.absence is None for peer in status.joined_nodes())
     return NodeOrder(
         platform=platform,
         network=network,
@@ -177,8 +177,8 @@ def order(
         ccf_version=version,
         peer_versions=frozenset(
             (version if one.image == record.image else None) or _reported_version(one)
-            for one in status.nodes
-            if one is not record and one.ended is None
+            for one in status.current_nodes()
+            if one is not record
         ),
         fills_vacancy=record.command is Command.JOIN and healthy < spec.nodes,
     )

@@ -71,7 +71,7 @@ def attempt_above_archive_claims(context: ReadOnlyContext) -> int:
 
 def _node_needs_quota(context: ReadOnlyContext) -> bool:
     """Return whether a quota refuses a missing node. The archiver may have taken the place of its predecessor."""
-    is_missing = sum(context.pod(record) is not None for record in context.status.live_nodes()) < context.spec.nodes
+    is_missing = sum(context.pod(record) is not None for record in context.status.current_nodes()) < context.spec.nodes
     recent = (one for one in context.observation.refusals if context.now - one.since < QUOTA_PAUSE)
     return is_missing and ObstacleReason.QUOTA_EXCEEDED in {
         it.reason for it in recent if isinstance(it.effect, CreateNode)

@@ -43,7 +43,7 @@ def pending_expansions(context: ReadOnlyContext) -> tuple[Expansion, ...]:
     A PVC without a live node is left out once it requests the right size, because its file system grows only when the
     next node mounts it.
     """
-    live = {record.volume for record in context.status.live_nodes()}
+    live = {record.volume for record in context.status.current_nodes()}
     wanted = to_bytes(context.spec.storage.size) or 0
     found = []
     for claim in _too_small(context):

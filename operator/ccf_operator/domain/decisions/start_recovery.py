@@ -107,14 +107,17 @@ def obstacle(context: ReadOnlyContext, to_site: str | None = None) -> str | None
             "Stopping the nodes would destroy the ledger, because their writes do not reach the volumes. "
             "See the Recoverable condition."
         )
-    unbound = sorted(
-        volume.name for volume in status.volumes if (c := context.claim(volume.name)) is not None and c.phase != "Bound"
-    )
-    if unbound:
+    if unbound := _unbound_ledgers(context):
         return f"These PVCs are not bound: {', '.join(unbound)}."
     return next(
         (short for nodes in (known.nodes, *known.pending) if (short := _describe_missing_volumes(context, nodes))), None
     )
+
+
+def _unbound_ledgers(context: ReadOnlyContext) -> list[str]:
+    """Return the unbound PVCs that have held a ledger. That of an unschedulable joiner never has."""
+    claims = (context.claim(volume.name) for volume in context.status.volumes if volume.lineage)
+    return sorted(claim.name for claim in claims if claim is not None and claim.phase != "Bound")
 
 
 def _describe_missing_volumes(context: ReadOnlyContext, nodes: list[str]) -> str | None:

@@ -136,7 +136,9 @@ def _is_due_by_growth(context: ReadOnlyContext, last: ProposedSnapshot | None) -
     ledger. The operator therefore triggers only a few between two scrubs, and none that could fill a volume.
     """
     mark, opened_at = context.status.high_water_mark, context.status.service.opened_at
-    checks = [it for record in context.status.live_nodes() if (it := present_check(context.status, record)) is not None]
+    checks = [
+        it for record in context.status.current_nodes() if (it := present_check(context.status, record)) is not None
+    ]
     if mark is None or opened_at is None or not checks:
         return False
     factor = 1 if context.status.archive is None else SITE_FACTOR

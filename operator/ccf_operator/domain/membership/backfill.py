@@ -39,7 +39,7 @@ def may_backfill(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
     """
     if joiner.generation > 0 or context.status.attempt is not None or context.status.service.opened_at is None:
         return False
-    is_backfill_running = any(record.backfill is not None for record in context.status.live_nodes())
+    is_backfill_running = any(record.backfill is not None for record in context.status.current_nodes())
     return not is_backfill_running and len(_sources(context)) >= MIN_COMPLETE_NODES
 
 

@@ -31,13 +31,13 @@ from ccf_operator.domain.nodes.join_interface import port_to_join_through
 from ccf_operator.domain.nodes.new_records import new_node, new_volume
 from ccf_operator.domain.nodes.outdated_pods import is_claim_unbound
 from ccf_operator.domain.nodes.published_names import published_host
-from ccf_operator.domain.nodes.records import relevant_node_ids
 from ccf_operator.domain.nodes.scrubbing import lacks_snapshot_for_upgrade
 from ccf_operator.domain.nodes.volume_use import known_ledger_bytes
 from ccf_operator.domain.observation import MachineView
 from ccf_operator.domain.placement.arrivals import TENTATIVE_SURGE_WAIT, Arrival, place_joiner
 from ccf_operator.domain.placement.departures import Outgoing
 from ccf_operator.domain.placement.topology import other_hosts
+from ccf_operator.domain.quorum.node_verdict import has_failed
 from ccf_operator.domain.security_policy import has_usable_policy
 from ccf_operator.domain.spec_digests import pod_spec_digest, storage_digest
 from ccf_operator.model import names
@@ -131,7 +131,7 @@ def unused_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
         if _is_displaced(context, volume) and not other_hosts(context.observation, volume):
             continue
         is_lost = volume.machine is not None and not is_machine_available(context.observation.machines, volume.machine)
-        members = relevant_node_ids(context.status) if is_lost else needed
+        members = context.status.relevant_node_ids() if is_lost else needed
         if not any(record.node_id in members for record in context.status.nodes_on_volume(volume.name)):
             yield volume
 
@@ -158,6 +158,8 @@ def _is_stopping_for_winner(context: ReadOnlyContext, record: NodeRecord) -> boo
     """Return whether a node is stopping because a winner was chosen, and will exit soon on a working kubelet."""
     attempt = context.status.attempt
     if attempt is None or attempt.winner is None or record.stop is None:
+        return False
+    if context.status.is_removed(record) or has_failed(record, context.now):
         return False
     return record.machine is None or is_machine_available(context.observation.machines, record.machine.name)
 

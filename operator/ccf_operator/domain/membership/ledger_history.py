@@ -169,7 +169,7 @@ def file_sources(status: NetworkStatus, joiner: NodeRecord) -> list[NodeRecord]:
     Stopping nodes are included, because a losing candidate may have the only snapshot. A backfilled joiner has no
     ledger to verify a file against, so it uses only interfaces that the service has endorsed.
     """
-    running = (it for it in status.nodes if it.ended is None and it.pod_ip is not None)
+    running = (it for it in status.current_nodes() if it.pod_ip is not None and it.absence is None)
     admitted = (it for it in running if it.command is not Command.JOIN or it.joined_at is not None)
     if joiner.backfill is not None:
         admitted = (it for it in admitted if it.join_port is not None and it.stop is not StopReason.LOSER)
@@ -198,7 +198,9 @@ def is_copying_long_ledger(context: ReadOnlyContext, target: NodeRecord) -> bool
     """
     if not _is_ledger_long(context, context.answers(target)):
         return False
-    return any(_copies(context, record) for record in context.status.live_nodes() if record.join_target == target.name)
+    return any(
+        _copies(context, record) for record in context.status.current_nodes() if record.join_target == target.name
+    )
 
 
 def copying_joiners(context: ReadOnlyContext, leader: NodeAnswers, trusted: Set[str]) -> frozenset[str]:

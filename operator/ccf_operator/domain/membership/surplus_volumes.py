@@ -17,7 +17,6 @@ from ccf_operator.domain.cluster.newer_formats import newer_format
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.ledger_history import most_complete_first
 from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
-from ccf_operator.domain.nodes.records import relevant_node_ids
 from ccf_operator.domain.nodes.scrubbing import present_check
 from ccf_operator.domain.observation import annotation_on
 from ccf_operator.domain.placement.topology import other_hosts
@@ -106,10 +105,10 @@ def is_redundant(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
 def are_nodes_sufficient(context: ReadOnlyContext) -> bool:
     """Return whether the service is healthy, and nothing suggests that its nodes need another copy of the ledger."""
     status = context.status
-    nodes = list(status.live_nodes())
+    nodes = list(status.current_nodes())
     if any((status.attempt, status.start, status.prior_networks, status.outdated, status.deletion)):
         return False
-    if status.quorum.verdict is not Verdict.HEALTHY or relevant_node_ids(status) != {node.node_id for node in nodes}:
+    if status.quorum.verdict is not Verdict.HEALTHY or status.relevant_node_ids() != {node.node_id for node in nodes}:
         return False
     for node in nodes:
         check = present_check(status, node)

@@ -22,7 +22,7 @@ def uncompared_volumes(status: NetworkStatus) -> set[str]:
     """Return the volumes of live nodes whose older files a recovery skipped, and that no scrub has read since."""
     return {
         volume.name
-        for record in status.live_nodes()
+        for record in status.current_nodes()
         if (volume := status.volume(record.volume)) is not None and volume.deferred_generation is not None
         if volume.check is None or volume.check.generation < volume.deferred_generation or not volume.check.whole_at
     }

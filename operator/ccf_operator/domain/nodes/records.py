@@ -349,7 +349,7 @@ def needed_records(context: ReadOnlyContext, *, led: bool) -> list[NodeRecord]:
     A released node has terminated, and the finalizer of its pod has been removed. `led` is whether the service has a
     primary. After a recovery has chosen a winner, `led` refers to the recovered service.
     """
-    matters, needed = relevant_node_ids(context.status), _names_needed(context.status)
+    matters, needed = context.status.relevant_node_ids(), _names_needed(context.status)
     return [
         record
         for record in context.status.nodes
@@ -359,23 +359,6 @@ def needed_records(context: ReadOnlyContext, *, led: bool) -> list[NodeRecord]:
         or record.name in needed
         or _may_be_trusted(context.status.attempt, record, led=led)
     ]
-
-
-def relevant_node_ids(status: NetworkStatus) -> set[str | None]:
-    """Return the node IDs of every configuration that may still be needed to count a quorum."""
-    attempt = status.attempt
-    configurations = [
-        status.configuration,
-        attempt.network if attempt is not None else None,
-        *(prior.configuration for prior in status.prior_networks),
-    ]
-    matters: set[str | None] = set()
-    for configuration in configurations:
-        if configuration is not None:
-            matters |= set(configuration.nodes).union(*configuration.pending)
-    if attempt is not None:
-        matters |= set(attempt.configuration).union(*attempt.pending)
-    return matters
 
 
 def _names_needed(status: NetworkStatus) -> set[str | None]:

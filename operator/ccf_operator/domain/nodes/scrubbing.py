@@ -246,7 +246,7 @@ def _has_settled(status: NetworkStatus) -> bool:
     rollout = status.rollout
     if not is_at_rest(status) or (rollout is not None and rollout.is_progressing):
         return False
-    return all(record.serves_complete_ledger and record.stop is None for record in status.live_nodes())
+    return all(record.serves_complete_ledger and record.stop is None for record in status.current_nodes())
 
 
 def _is_spare_due(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
@@ -283,7 +283,7 @@ def is_scrubbed(storage: Storage) -> bool:
 
 def damaged_volumes(status: NetworkStatus) -> dict[str, str]:
     """Return the damage in the ledgers of live nodes, keyed by volume."""
-    checks = {record.volume: present_check(status, record) for record in status.live_nodes()}
+    checks = {record.volume: present_check(status, record) for record in status.current_nodes()}
     return {volume: it.damage for volume, it in checks.items() if it is not None and it.damage is not None}
 
 
@@ -372,7 +372,7 @@ def _with_removals(context: ReadOnlyContext, record: NodeRecord) -> ScrubVolume:
 def _yields_to_joiners(status: NetworkStatus, joined_at: datetime, now: datetime) -> bool:
     """Return whether to postpone scrubbing a new node, because a rollout or a backfill needs the disks and the CPU."""
     rollout = status.rollout
-    is_backfilled = any(record.backfill is not None for record in status.live_nodes())
+    is_backfilled = any(record.backfill is not None for record in status.current_nodes())
     is_busy = is_backfilled or (rollout is not None and rollout.is_progressing)
     return is_busy and now - joined_at < MIN_INTERVAL
 
@@ -470,7 +470,7 @@ def _stays_degraded(context: ReadOnlyContext) -> bool:
     status = context.status
     if status.phase is not Phase.DEGRADED or status.phase_since is None or _is_recovery_near(status):
         return False
-    for record in status.live_nodes():
+    for record in status.current_nodes():
         pod, is_new = context.pod(record), context.now - (record.joined_at or record.planned_at) < MIN_INTERVAL
         if is_new or record.backfill is not None or (pod is not None and pod.stage.running):
             return False

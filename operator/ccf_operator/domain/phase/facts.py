@@ -72,7 +72,7 @@ class Facts:
         """Whether the operator reaches no node of any network, although a node of this network is running."""
         context = self.context
         return is_isolated(context.observation.operator, context.now) and any(
-            is_running_unheard(context, record) for record in context.status.live_nodes()
+            is_running_unheard(context, record) for record in context.status.current_nodes()
         )
 
     @property

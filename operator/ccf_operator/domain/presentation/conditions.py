@@ -504,7 +504,7 @@ def _describe_damage(volume: str, damage: str, total: int) -> str:
 
 def _discard(context: ReadOnlyContext, volume: str) -> Step:
     """Advise on a spare volume with a damaged ledger. It may be deleted only if the nodes have intact ledgers."""
-    checks = [present_check(context.status, record) for record in context.status.live_nodes()]
+    checks = [present_check(context.status, record) for record in context.status.current_nodes()]
     known, claim = context.status.configuration, context.claim(volume)
     counts = known is None or any(record.node_id in known.nodes for record in context.status.nodes_on_volume(volume))
     are_intact = checks and all(it is not None and it.up_to is not None and it.problem is None for it in checks)

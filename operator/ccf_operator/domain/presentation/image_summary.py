@@ -37,7 +37,7 @@ _REFUSALS = {
 def oldest_version(context: ReadOnlyContext) -> CCFVersion | None:
     """Return the oldest version that a live node reports, or the version of the image if no node reports one."""
     reported = (
-        found for record in context.status.live_nodes() if (found := version_or_none(record.ccf_version)) is not None
+        found for record in context.status.current_nodes() if (found := version_or_none(record.ccf_version)) is not None
     )
     return min(reported, default=None) or context.version_of(context.node_spec)
 

@@ -89,7 +89,7 @@ def measure(context: ReadOnlyContext) -> Iterator[Sample]:
             yield from (
                 _state("ccf_network_durability", condition.reason == it, reason=it.value) for it in DurabilityReason
             )
-    for record in status.live_nodes():
+    for record in status.current_nodes():
         if (sync := context.observation.syncs.get(record.name)) is not None:
             yield Sample("ccf_volume_sync_age_seconds", sync.age, {"persistentvolumeclaim": record.volume})
     asked = status.required_action.actor if status.required_action is not None else None
@@ -158,7 +158,7 @@ def _commit_lag(context: ReadOnlyContext) -> int | None:
 
 def _volumes(status: NetworkStatus) -> Iterator[Sample]:
     """Yield the disk usage of the volumes of live nodes only, because the number of other volumes is unbounded."""
-    for name in sorted({record.volume for record in status.live_nodes()}):
+    for name in sorted({record.volume for record in status.current_nodes()}):
         volume = status.volume(name)
         if volume is None or volume.check is None:
             continue

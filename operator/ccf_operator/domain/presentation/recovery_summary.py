@@ -52,7 +52,9 @@ def ending_nodes(context: ReadOnlyContext) -> Message:
         abort = decision_step(context, "To cancel the recovery, run:", Action.ABORT, start.token)
         detail = "The operator stops routing new clients to the service, and then terminates its nodes."
         return message.with_details(detail).with_advice(optional(abort))
-    left = [record for record in context.status.nodes if may_be_running(record)]
+    left = [
+        record for record in context.status.nodes if may_be_running(record) and not context.status.is_removed(record)
+    ]
     is_slow = context.now - start.ending_since > STOPPING
     return message.with_details(
         "The attempt begins when the operator has proof that enough nodes have terminated.",
@@ -152,7 +154,7 @@ def advise_on_doubt(context: ReadOnlyContext) -> Message:
     if unclear:
         abort = _abort(context, "Alternatively, abort this attempt:")
         return for_decision(Action.ABORT, *advise_on_unreported(context, unclear), abort)
-    if alive := [record.name for record in context.status.live_nodes() if record.alive_evidence is not None]:
+    if alive := [record.name for record in context.status.current_nodes() if record.alive_evidence is not None]:
         keep = Step(
             f"The operator found {listed('node', alive)} still running on a Kubernetes node that was declared lost. "
             "To keep the old service, remove the taint and let the kubelet register again."

@@ -30,7 +30,7 @@ def is_provably_older(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
         return False
     if not attempt.configuration or volume.name in map(attempt.node_volumes.get, possible_voters(attempt)):
         return False
-    if any(record.attempt is None for record in context.status.nodes_on_volume(volume.name)):
+    if any(record.volume == volume.name for record in context.status.service_nodes()):
         return False  # The members may have trusted that node unobserved.
     if context.claim(volume.name) is None:
         return possible_voters(attempt) <= attempt.node_volumes.keys()

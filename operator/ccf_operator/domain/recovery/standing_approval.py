@@ -129,7 +129,8 @@ def unproven_terminations(context: ReadOnlyContext) -> Iterator[str]:
 
 def _old_nodes(context: ReadOnlyContext) -> list[NodeRecord]:
     """Return the records of the lost service's nodes, including joiners that may have been trusted unobserved."""
-    return [record for record in context.status.nodes if record.attempt in (None, context.attempt.base_attempt)]
+    nodes = (record for record in context.status.nodes if not context.status.is_removed(record))
+    return [record for record in nodes if record.attempt in (None, context.attempt.base_attempt)]
 
 
 def unverified_candidates(attempt: Attempt) -> list[Candidate]:

@@ -29,6 +29,7 @@ from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.placement.departures import Outgoing, best_to_replace
 from ccf_operator.domain.quorum.eviction_protection import runs_in_pending_pod
+from ccf_operator.domain.quorum.node_verdict import has_failed
 from ccf_operator.domain.quorum.service import ServiceView, unrecorded_nodes
 from ccf_operator.domain.refused_secrets import refused_for_nodes
 from ccf_operator.domain.rollout.cause_text import describe_causes
@@ -396,6 +397,7 @@ def _blocker(context: ReadOnlyContext, observed: ServiceView) -> tuple[RolloutPh
         record.name
         for record in leaving
         if unreported_end(record, context.answers(record), context.pod(record)) is None
+        if not (context.status.is_removed(record) and has_failed(record, context.now))
     ]
     if ending:
         return RolloutPhase.STOPPING_NODE, f"The operator is stopping {', '.join(ending)}."

@@ -97,7 +97,7 @@ def _with_wrong_clocks(context: ReadOnlyContext) -> list[NodeRecord]:
     Without that majority, the result is empty, because the operator's own clock may be the wrong one.
     """
     checks = [
-        (record, check) for record in context.status.live_nodes() if (check := present_check(context.status, record))
+        (record, check) for record in context.status.current_nodes() if (check := present_check(context.status, record))
     ]
     wrong = [record for record, check in checks if check.clock_skew_seconds is not None]
     return wrong if len(checks) - len(wrong) >= majority(context.spec.nodes) else []

@@ -17,7 +17,7 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.nodes.records import ids_in_rows, relevant_node_ids
+from ccf_operator.domain.nodes.records import ids_in_rows
 from ccf_operator.domain.nodes.termination import MACHINE_EVIDENCE
 from ccf_operator.domain.observation import MachineView, PodView, annotation_on
 from ccf_operator.domain.quorum.service import ServiceView
@@ -89,7 +89,7 @@ def corrected_node_ids(context: ReadOnlyContext) -> Iterator[tuple[NodeRecord, s
     A missing ID is normal for a node that has not responded yet, so it is restored only from the PVC annotation. An ID
     there shows that the node did respond. Without the ID, the node's termination would not count toward quorum loss.
     """
-    relevant = relevant_node_ids(context.status)
+    relevant = context.status.relevant_node_ids()
     unknown = [record for record in context.status.nodes if record.node_id not in relevant]
     if not unknown:
         return

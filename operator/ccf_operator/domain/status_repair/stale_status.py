@@ -23,7 +23,6 @@ from ccf_operator.contract.stage_report import ExitCode, Reservation, parse_repo
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
 from ccf_operator.domain.adoption.orphaned_volumes import has_started_network
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.nodes.records import relevant_node_ids
 from ccf_operator.domain.nodes.termination import prove_pod_termination
 from ccf_operator.domain.observation import FINAL_PHASES, MachineView, PodView, Terminated, annotation_on, only_reads
 from ccf_operator.domain.pending_events import Event
@@ -177,7 +176,7 @@ def _is_outside_service(context: ReadOnlyContext, pod: PodView) -> bool:
     its service, or has recovered a ledger for an attempt that is over.
     """
     answers = context.observation.answers.get(pod.name)
-    if answers is None or not answers.reached or answers.node_id in relevant_node_ids(context.status):
+    if answers is None or not answers.reached or answers.node_id in context.status.relevant_node_ids():
         return False
     attempt = context.status.attempt
     if attempt is not None and pod.name in {candidate.node for candidate in attempt.candidates}:
@@ -234,7 +233,7 @@ def is_restored_surplus(context: ReadOnlyContext, name: str, observed: ServiceVi
     """Return whether an unlisted PVC belongs to a node that has left, and shows nothing that the status lacks."""
     status = context.status
     found = annotation_on(context.observation.claims[name])
-    if found is None or found.node_id in (None, *relevant_node_ids(status)) or status.adopted is not None:
+    if found is None or found.node_id in (None, *status.relevant_node_ids()) or status.adopted is not None:
         return False
     if any(status.nodes_on_volume(name)) or any(name in prior.lineages for prior in status.prior_networks):
         return False

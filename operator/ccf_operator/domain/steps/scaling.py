@@ -106,8 +106,8 @@ def _retire_removable(draft: Draft, leader: NodeAnswers, target: NodeRecord) -> 
         record = draft.status.by_node_id(node)
         if record is None or record.ended is not None:
             draft.add(DeleteRetiredNode(through=target.name, node_id=node))
-        elif record.stop is None:
-            draft.stop_node(record, StopReason.RETIRED)
+        elif record.stop is not StopReason.RETIRED:
+            record.stop = StopReason.RETIRED  # This replaces any earlier reason, because `is_removed` relies on it.
             draft.add(
                 Event(
                     EventReason.NODE_RETIRED,

@@ -466,6 +466,12 @@ class Rollout(ApiModel):
         description="Change this value to rebalance the nodes once, or to retry after rebalancing failed. By "
         "convention, it is a timestamp.",
     )
+    replace_unresponsive_after: Duration | None = Field(
+        default=None,
+        description="How long a node may take no part in the service before the operator replaces it, for example "
+        "because it hangs or is cut off from the primary. The other nodes must form a quorum. The default is 5m, and "
+        "the operator always waits at least 30s. With 0s, it replaces such a node only on request.",
+    )
 
 
 OWN_NODE_DATA = {"name": "string", "volume": "string", "generation": "integer"}

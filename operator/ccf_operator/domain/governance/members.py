@@ -61,9 +61,12 @@ def _service_with_members(context: ReadOnlyContext) -> ServiceView | None:
         return (
             observed if are_members_awaited(context.status, awaits) or _may_have_to_withdraw(context, awaits) else None
         )
-    if not are_members_awaited(context.status, None) and context.spec.governance.operator_member is None:
-        return None
-    return view_recorded_service(context)
+    rollout = context.status.rollout
+    # A failed node that returns stays unless its removal is already proposed.
+    removes_failed_node = rollout is not None and bool(rollout.remove and rollout.unhealthy_nodes)
+    has_member = context.spec.governance.operator_member is not None
+    is_needed = has_member or removes_failed_node or are_members_awaited(context.status, None)
+    return view_recorded_service(context) if is_needed else None
 
 
 def _may_have_to_withdraw(context: ReadOnlyContext, awaits: AwaitedStep | None) -> bool:

@@ -37,7 +37,7 @@ from ccf_operator.domain.observation import MachineView
 from ccf_operator.domain.placement.arrivals import TENTATIVE_SURGE_WAIT, Arrival, place_joiner
 from ccf_operator.domain.placement.departures import Outgoing
 from ccf_operator.domain.placement.topology import other_hosts
-from ccf_operator.domain.quorum.node_verdict import has_failed
+from ccf_operator.domain.quorum.node_verdict import has_all_nodes, has_failed
 from ccf_operator.domain.security_policy import has_usable_policy
 from ccf_operator.domain.spec_digests import pod_spec_digest, storage_digest
 from ccf_operator.model import names
@@ -79,7 +79,7 @@ def free_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
     """
     failures, wanted = context.status.join_failures, storage_digest(context.spec)
     full = failures.full_volume if failures is not None else None
-    lacks_no_node = context.status.attempt is None and len(context.status.joined_nodes()) >= context.spec.nodes
+    lacks_no_node = has_all_nodes(context)
     since = max([context.now - MOVE_PAUSE, *(node.joined_at for node in context.status.nodes if node.joined_at)])
     failed = {it.name for it in context.status.volumes if it.move_failed_at and it.move_failed_at > since}
     if context.observation.machines is None and len(failed) >= context.spec.nodes:
@@ -183,7 +183,7 @@ class WantedJoiners:
     """A request for `count` joiners with `spec`.
 
     They join the service with `certificate` through its primary, `target`. `outgoing` is set for the extra node of a
-    rollout. `retired` names the running nodes that the members have removed.
+    rollout. `retired` names the running nodes that the members have removed, and the failed node that they will.
     """
 
     count: int

@@ -10,9 +10,10 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import Enum, auto
 
-from ccf_operator.api.node_status import NodeRecord, PodState, StopReason
+from ccf_operator.api.node_status import Ended, NeverRan, NodeRecord, PodState, StopReason
 from ccf_operator.api.status import JoinFailures, NetworkStatus
 from ccf_operator.ccf.failure_log import refused_attestation
+from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import (
     PLACELESS,
@@ -44,6 +45,7 @@ from ccf_operator.domain.nodes.unexpected_answers import cannot_report_state
 from ccf_operator.domain.nodes.unreported import unreported_end
 from ccf_operator.domain.placement.arrivals import has_placement_failed
 from ccf_operator.domain.quorum.eviction_protection import runs_in_pending_pod
+from ccf_operator.domain.quorum.node_verdict import is_working
 from ccf_operator.domain.quorum.service import ServiceView, is_pending
 
 REATTACH_WAIT = timedelta(minutes=2)
@@ -70,14 +72,20 @@ class JoinerState(Enum):
     This happens if members trust a joiner while they remove its join target, or if the target fails at that moment. The
     joiner holds no data yet. It would count toward every quorum without ever voting (CCF facts §7.1).
     """
+    DIED_CATCHING_UP = auto()
+    """The members trusted the joiner, and it has just terminated without having caught up."""
     TRUSTED = auto()
     """The members have trusted the joiner."""
     NOT_MOVED = auto()
     """The volume could not move to another Kubernetes node. This is not a failure, because the spec is not at fault."""
+    STAGE_FAILED = auto()
+    """The `stage` container failed on a reused volume, which may have become read-only."""
     ENDED = auto()
     """The joiner terminated before it became part of the service."""
     TARGET_GONE = auto()
-    """The join target has terminated or was removed. A joiner never contacts another node (CCF facts §7.1)."""
+    """The join target has terminated, failed or was removed. A joiner contacts no other node (CCF facts §7.1)."""
+    UNRESPONSIVE = auto()
+    """The joiner does not respond, and is listed in `spec.rollout.replace`."""
     ROLLED_BACK = auto()
     """The joiner reports that it has joined, but the service has no record of it. See `known_to_primary`."""
     VOLUME_GONE = auto()
@@ -142,10 +150,15 @@ CONSEQUENCES: Mapping[JoinerState, Consequence] = {
     JoinerState.STOPPING: _NO_ACTION,
     JoinerState.JOINED: _NO_ACTION,
     JoinerState.ORPHANED: Consequence(StopReason.TARGET_GONE),
+    JoinerState.DIED_CATCHING_UP: Consequence(failure="The node terminated before it had caught up ({why})."),
     JoinerState.TRUSTED: _NO_ACTION,  # Only the members can remove a trusted node.
     JoinerState.NOT_MOVED: Consequence(StopReason.REPLACED),
+    JoinerState.STAGE_FAILED: Consequence(
+        StopReason.NOT_JOINED, "The node terminated ({why}).", sets_volume_aside=True
+    ),
     JoinerState.ENDED: Consequence(StopReason.NOT_JOINED, "The node terminated ({why})."),
     JoinerState.TARGET_GONE: Consequence(StopReason.TARGET_GONE, stop_without_primary=StopReason.TARGET_GONE),
+    JoinerState.UNRESPONSIVE: Consequence(StopReason.NOT_JOINED),
     JoinerState.ROLLED_BACK: Consequence(
         StopReason.ROLLED_BACK, "The transaction that added the node to the service was rolled back."
     ),
@@ -179,7 +192,7 @@ def judge_joiner(
 ) -> tuple[JoinerState, str]:
     """Return the state of a joiner of the `observed` service, and the explanation for messages, which may be empty.
 
-    The explanation is a complete sentence, except for `ENDED`, where it is the list from `describe_termination`.
+    The explanation is a complete sentence, but for a terminated joiner it is the list from `describe_termination`.
     `trusted` holds the CCF node IDs in the service's configurations. Without a primary, they are not known for certain.
     """
     pod = context.pod(record)
@@ -188,13 +201,13 @@ def judge_joiner(
     if record.joined_at is not None:
         return JoinerState.JOINED, ""
     if record.node_id in trusted:
-        return JoinerState.ORPHANED if _is_orphaned(context, record, observed) else JoinerState.TRUSTED, ""
+        return _judge_trusted(context, record, observed)
     if observed.primary is not None and _has_move_failed(context, record):
         return JoinerState.NOT_MOVED, f"Volume {record.volume} could not move to an available Kubernetes node."
     if record.ended is not None:
-        return JoinerState.ENDED, describe_termination(record.ended)
+        return _judge_terminated(record, record.ended)
     if observed.primary is not None:
-        if (hopeless := _judge_hopeless(context, record)) is not None:
+        if (hopeless := _judge_hopeless(context, record) or _judge_abandoned(context, record, observed)) is not None:
             return hopeless
         if _awaits_wrong_suffix(context, record):
             return JoinerState.WRONG_SUFFIX, ""
@@ -208,6 +221,37 @@ def judge_joiner(
         return JoinerState.OUTDATED, "The spec has changed."
     if may_have_started(record, pod):
         return JoinerState.RUNNING, ""
+    return _judge_unstarted(context, record)
+
+
+def _judge_trusted(context: ReadOnlyContext, record: NodeRecord, observed: ServiceView) -> tuple[JoinerState, str]:
+    stored = context.observation.status.node(record.name)
+    if record.ended is not None and stored is not None and stored.ended is None:
+        return JoinerState.DIED_CATCHING_UP, describe_termination(record.ended)
+    return JoinerState.ORPHANED if _is_orphaned(context, record, observed) else JoinerState.TRUSTED, ""
+
+
+def _judge_terminated(record: NodeRecord, ended: Ended) -> tuple[JoinerState, str]:
+    is_stage_error = ended.never_ran is NeverRan.STAGE_FAILED and ended.exit_code == ExitCode.FAILED
+    state = JoinerState.STAGE_FAILED if is_stage_error and record.generation > 0 else JoinerState.ENDED
+    return state, describe_termination(ended)
+
+
+def _judge_abandoned(
+    context: ReadOnlyContext, record: NodeRecord, observed: ServiceView
+) -> tuple[JoinerState, str] | None:
+    """Return the state of a joiner that is no longer awaited because it or its target hangs, or else None."""
+    rollout, target = context.status.rollout, context.status.node(record.join_target or "")
+    is_replaced = rollout is not None and rollout.is_progressing and record.join_target in rollout.unhealthy_nodes
+    if is_replaced and target is not None and not is_working(observed, target, context.now):
+        return JoinerState.TARGET_GONE, "The node that it joins through has failed."
+    if record.name in context.spec.rollout.replace and context.answers(record) is None:
+        return JoinerState.UNRESPONSIVE, ""
+    return None
+
+
+def _judge_unstarted(context: ReadOnlyContext, record: NodeRecord) -> tuple[JoinerState, str]:
+    pod = context.pod(record)
     if record.move_deadline is not None and record.state is PodState.UNSCHEDULED:
         return JoinerState.STARTING, ""
     if was_start_interrupted(record, pod):

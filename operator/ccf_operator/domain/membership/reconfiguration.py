@@ -53,12 +53,16 @@ class Replacement:
     old: tuple[str, ...] = ()
     caught_up: Set[str] = frozenset()
     joins_through: Mapping[str, str | None] = field(default_factory=dict)
+    failed: str | None = None
+    """The old node that is replaced although it does not work."""
+    leaves_first: bool = False
+    """Whether that node is removed before it has a replacement."""
 
 
 def next_replacement(now: Membership, joiners: Sequence[str], of: Replacement, wanted: int) -> NodeChange:
     """Return the next step to replace one old node in a service of `wanted` nodes. It is empty if no step is safe.
 
-    A step is safe only if all trusted nodes follow the primary and have caught up at least once. Normally one proposal
+    A working node leaves only if all trusted nodes work and have caught up at least once. Normally one proposal
     trusts the new node and removes an old one, so that a node without data does not increase the quorum size. For that,
     the remaining up-to-date nodes must form a quorum without the new node.
 
@@ -69,6 +73,8 @@ def next_replacement(now: Membership, joiners: Sequence[str], of: Replacement, w
 
     No step is safe while a foreign node is trusted. It could succeed the primary, and the operator cannot query it.
     """
+    if of.failed is not None:
+        return _replace_failed(now, joiners, of, wanted)
     old = [node for node in of.old if node in now.trusted]
     settled = now.trusted <= now.following - now.ended and now.trusted <= of.caught_up
     if not old or not settled or now.foreign:
@@ -82,6 +88,20 @@ def next_replacement(now: Membership, joiners: Sequence[str], of: Replacement, w
     if leaving is None or wanted - 1 < majority(wanted):
         return NodeChange() if now.behind or now.primary in now.disrupted else NodeChange(trust=(new,))
     return NodeChange((leaving,), (new,)) if _can_do_without(now, leaving, wanted) else NodeChange()
+
+
+def _replace_failed(now: Membership, joiners: Sequence[str], of: Replacement, wanted: int) -> NodeChange:
+    """Return the step that removes a node that does not work. The others must commit it without either node."""
+    assert of.failed is not None
+    if not _can_do_without(now, of.failed, len(now.trusted)):
+        return NodeChange()
+    is_spare = len(now.trusted - now.foreign) > wanted
+    able = [
+        node for node in joiners_in_turn(joiners, now.trusted, now.copying) if of.joins_through.get(node) != of.failed
+    ]
+    if able and not is_spare:
+        return NodeChange(remove=(of.failed,), trust=(able[0],))
+    return NodeChange(remove=(of.failed,)) if is_spare or of.leaves_first else NodeChange()
 
 
 def _can_do_without(now: Membership, leaving: str, size: int) -> bool:

@@ -74,13 +74,14 @@ def scale(
     target: NodeRecord,
     surge: int,
     outgoing: Outgoing,
+    failed: str | None = None,
 ) -> WantedJoiners | list[NodeRecord]:
     """Return the joiners to add, or the records of the joiners to stop.
 
     `joiners` are the joiners in progress, `target` is the primary, and `surge` is the number of extra nodes allowed
-    during a rollout, which replaces the `outgoing` nodes.
+    during a rollout, which replaces the `outgoing` nodes. The node with the ID `failed` counts as missing.
     """
-    trusted, certificate = observed.trusted, context.status.service.certificate
+    trusted, certificate = observed.trusted - {failed}, context.status.service.certificate
     assert certificate is not None
     living = [node for node in trusted if (r := context.status.by_node_id(node)) is not None and r.ended is None]
     unrecorded = unrecorded_nodes(context, observed)

@@ -132,8 +132,7 @@ def pod_changes(context: ReadOnlyContext) -> Iterator[Effect]:
                 yield ReleasePod(pod=pod.name, uid=pod.uid)
         elif record.stop is not None:
             if pod is not None and not pod.deleting:
-                grace = LOSER_GRACE_SECONDS if record.stop is StopReason.LOSER else None
-                yield DeletePod(pod=pod.name, uid=pod.uid, grace_seconds=grace)
+                yield DeletePod(pod=pod.name, uid=pod.uid, grace_seconds=_grace_seconds(context.status, record))
         elif context.observation.namespace_terminating:
             continue  # Nothing can be created in a terminating namespace.
         elif not would_read_beside_writer(context, record):
@@ -155,6 +154,14 @@ def pod_changes(context: ReadOnlyContext) -> Iterator[Effect]:
         owner = context.status.node(name)
         if owner.released if owner is not None else _is_forgotten(context, name):
             yield DeleteConfigMap(name=name)
+
+
+def _grace_seconds(status: NetworkStatus, record: NodeRecord) -> int | None:
+    """Return a short grace period if nothing needs a node's last writes and it may ignore the stop signal."""
+    has_winner = status.attempt is not None and status.attempt.winner is not None
+    is_obsolete = status.is_removed(record) or (record.stop is StopReason.FENCED and has_winner)
+    may_hang = is_obsolete and record.silence is not None
+    return LOSER_GRACE_SECONDS if record.stop is StopReason.LOSER or may_hang else None
 
 
 def _lacks_a_pod(record: NodeRecord, pod: PodView | None) -> bool:

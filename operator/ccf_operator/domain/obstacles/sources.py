@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 from ccf_operator.api.attempt_status import Attempt, CandidateResult
 from ccf_operator.api.endpoint_patterns import pattern_problems
 from ccf_operator.api.event_reasons import EventReason
-from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.node_status import AbsenceCause, NodeRecord
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource, UnexpectedAnswer
 from ccf_operator.api.pod_settings import UserAssignment
 from ccf_operator.ccf.failure_log import suggests_full_disk
@@ -248,6 +248,8 @@ def _out_of_memory(context: ReadOnlyContext) -> Iterator[Obstacle]:
 def _unresponsive_nodes(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield the running nodes that do not answer, and the joiners that have not reached their service."""
     for record in unresponsive.unresponsive_nodes(context.status.live_nodes(), context.now):
+        if record.absence is not None and record.absence.cause in (AbsenceCause.HUNG, AbsenceCause.DISK_HUNG):
+            continue  # The network is not the cause.
         if record.stop is None and record.silence is not None and record.silence.cause is not None:
             reason = record.silence.cause.value
             yield _obstacle(

@@ -23,6 +23,7 @@ from ccf_operator.domain.observation import FINAL_PHASES, HostView
 from ccf_operator.domain.placement.departures import Outgoing, cost_after
 from ccf_operator.domain.placement.layout import Cost, Layout
 from ccf_operator.domain.placement.topology import other_hosts
+from ccf_operator.domain.quorum.node_verdict import has_all_nodes
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.model.labels import ZONE
 
@@ -217,6 +218,6 @@ def has_placement_failed(context: ReadOnlyContext, record: NodeRecord) -> bool:
         return False
     if record.state not in (PodState.NOT_CREATED, PodState.UNSCHEDULED):
         return False
-    is_extra = context.status.attempt is None and len(context.status.joined_nodes()) >= context.spec.nodes
+    is_extra = has_all_nodes(context)
     wait = min(TENTATIVE_SURGE_WAIT if is_extra else TENTATIVE_WAIT, context.spec.recovery.start_deadline)
     return context.now - record.planned_at > wait

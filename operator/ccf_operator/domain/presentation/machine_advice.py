@@ -64,11 +64,30 @@ def advise_on_machines(context: ReadOnlyContext, records: Iterable[NodeRecord]) 
     nodes = [record for record in records if may_be_running(record)]
     unclear, gone = unreported_nodes(context, nodes), nodes_without_pods(context, nodes)
     others = [record for record in nodes if record not in unclear and record not in gone]
+    stuck = [record for record in others if is_stuck_terminating(context, record)]
     return [
+        *([restart_machines(stuck)] if stuck else ()),
         *(advise_on_unreported(context, unclear) if unclear else ()),
         *(advise_on_gone_pods(gone) if gone else ()),
         *(_advise_on_lost_machines(context, others) if others or not nodes else ()),
     ]
+
+
+def is_stuck_terminating(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a node's pod is deleted, but a working kubelet still reports the node as running."""
+    pod = context.pod(record)
+    return pod is not None and pod.deleting and is_reported_running(context, record)
+
+
+def restart_machines(nodes: Sequence[NodeRecord]) -> Step:
+    """Return the step that ends processes which cannot be killed."""
+    pods = listed("pod", [record.name for record in nodes])
+    machines = sorted({record.machine.name for record in nodes if record.machine is not None})
+    return Step(
+        f"A process cannot exit while its disk hangs. If {pods} cannot terminate, repair the storage, and do not "
+        f"force-delete any pod. As a last resort, restart {listed('Kubernetes node', machines)}. That stops all CCF "
+        "nodes there, and loses their unsynced writes."
+    )
 
 
 def advise_on_unreported(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> list[Step]:

@@ -147,7 +147,7 @@ def _describe_reason(state: PhaseState) -> Message:
         case Reason.NODES_ENDED:
             return service_summary.nodes_ended(context, facts.service, facts.membership, facts.ended_nodes)
         case Reason.NODES_SILENT:
-            return service_summary.nodes_silent(context, facts.service)
+            return service_summary.nodes_silent(context, facts.service, facts.membership)
         case Reason.QUORUM_SUSPECTED:
             return service_summary.quorum_suspected(context, facts.service)
         case Reason.RECOVERY_DISABLED:

@@ -15,6 +15,12 @@ from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.membership.trust_objections import trust_objection
 from ccf_operator.domain.nodes.unreported import describe_excluded, excluded_from_service
 from ccf_operator.domain.obstacles.tracking import obstacles_of
+from ccf_operator.domain.presentation.failed_nodes_advice import (
+    advise_on_room,
+    advise_on_silent_joiners,
+    advise_on_stopping_nodes,
+    describe_removed_nodes,
+)
 from ccf_operator.domain.presentation.machine_advice import advise_replacement
 from ccf_operator.domain.presentation.message import (
     Message,
@@ -51,6 +57,7 @@ def running(context: ReadOnlyContext, service: ServiceView, membership: Membersh
         status.quorum.message,
         describe_problems(context, nodes),
         describe_excluded(context, excluded),
+        describe_removed_nodes(context),
         describe_backfills(status),
         status.service.approved_loss,
         describe_rollout(status.rollout),
@@ -60,6 +67,9 @@ def running(context: ReadOnlyContext, service: ServiceView, membership: Membersh
         _ask_members(context, membership)
         or advise_on_backfills(context)
         or advise_on_rollout(context)
+        or advise_on_room(context)
+        or advise_on_stopping_nodes(context)
+        or advise_on_silent_joiners(context)
         or advise_on_silent_nodes(context)
         or advise_replacement(context, excluded, service.primary)
         or ask_to_remove_rows(context, membership)
@@ -80,10 +90,12 @@ def nodes_ended(
     )
 
 
-def nodes_silent(context: ReadOnlyContext, service: ServiceView) -> Message:
+def nodes_silent(context: ReadOnlyContext, service: ServiceView, membership: MembershipChanges) -> Message:
     """Report unresponsive nodes, including own nodes without a known pod, as after the status was lost."""
     status = context.status
-    advice = advise_on_degraded_service(context, service) or advise_on_refused_processor(context)
+    is_replacing = membership.replacement.failed is not None
+    advice = _ask_members(context, membership) if is_replacing else None
+    advice = advice or advise_on_degraded_service(context, service) or advise_on_refused_processor(context)
     if unknown := sorted(unrecorded_nodes(context, service).own):
         remove = _list_actions(
             f"The operator knows no pod for {counted(len(unknown), 'node')} of the service. If you are sure that "
@@ -92,7 +104,8 @@ def nodes_silent(context: ReadOnlyContext, service: ServiceView) -> Message:
         )
         others = advice.steps if advice is not None else ()
         advice = for_person(ActionKind.TRUST_OR_REMOVE_NODES, remove, *others, targets=unknown)
-    return Message(status.quorum.message).with_details(describe_join_failures(status)).with_advice(advice)
+    progress = describe_rollout(status.rollout) if is_replacing else None
+    return Message(status.quorum.message).with_details(progress, describe_join_failures(status)).with_advice(advice)
 
 
 def quorum_suspected(context: ReadOnlyContext, service: ServiceView) -> Message:

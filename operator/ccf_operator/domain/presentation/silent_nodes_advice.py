@@ -23,6 +23,7 @@ from ccf_operator.domain.nodes import unresponsive
 from ccf_operator.domain.nodes.liveness import evidence_of_life, is_reported_running
 from ccf_operator.domain.nodes.pod_progress import describe_state
 from ccf_operator.domain.nodes.published_names import joiners_without_record
+from ccf_operator.domain.presentation.failed_nodes_advice import advise_on_failed_nodes
 from ccf_operator.domain.presentation.machine_advice import advise_on_machines
 from ccf_operator.domain.presentation.message import (
     Message,
@@ -39,14 +40,12 @@ from ccf_operator.domain.presentation.network_advice import (
     check_operator_network,
 )
 from ccf_operator.domain.presentation.processor_advice import advise_on_refused_processor
-from ccf_operator.domain.quorum.node_verdict import has_failed, has_reliable_quorum
 from ccf_operator.domain.quorum.quorum_loss import Deadlock, has_lost_majority
 from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes, unrecorded_nodes
 from ccf_operator.domain.quorum.survivors import SETTLE_TIME, judge_deadlock, nodes_without_answer, read_survivor
 from ccf_operator.domain.quorum.unheard_by_primary import (
     describe_unheard,
     nodes_unheard_by_primary,
-    replies_to_primary,
 )
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.names import NODE_PORT
@@ -218,23 +217,18 @@ def _end_pending(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> Messa
 
 
 def advise_on_degraded_service(context: ReadOnlyContext, observed: ServiceView) -> Message | None:
-    """Advise on the unresponsive nodes of a service that has a quorum. Return None if there are none."""
+    """Advise on the failed or unresponsive nodes of a service that has a quorum. Return None if there are none."""
+    if (advice := advise_on_failed_nodes(context, observed)) is not None:
+        return advice
     known = set(context.status.configuration.nodes) if context.status.configuration is not None else set()
     silent = [record for record in silent_nodes(context, observed) if record.node_id in known]
     living = [record for record in silent if is_reported_running(context, record)]
     maybe_lost = [record for record in silent if record not in living]
-    failed = (record for record in context.status.service_nodes() if has_failed(record, context.now))
-    unheard = [record for record in failed if record.node_id in known and context.answers(record) is not None]
-    can_replace = bool(unheard) and has_reliable_quorum(context, observed)
-    if can_replace and not silent and all(replies_to_primary(observed, record) for record in unheard):
-        return _end_stalled(context, unheard[0])
     steps = [
         *(check_network_before_ending(context, living) if living else ()),
         *(advise_on_machines(context, maybe_lost) if maybe_lost else ()),
-        *(check_node_network(context.observation) if unheard else ()),
-        *([_replace_disconnected(context, unheard[0])] if can_replace else ()),
     ]
-    return _require_checks(steps, maybe_lost, [*living, *unheard]) if steps else _check_foreign_nodes(context, observed)
+    return _require_checks(steps, maybe_lost, living) if steps else _check_foreign_nodes(context, observed)
 
 
 def _check_foreign_nodes(context: ReadOnlyContext, observed: ServiceView) -> Message | None:
@@ -246,24 +240,6 @@ def _check_foreign_nodes(context: ReadOnlyContext, observed: ServiceView) -> Mes
         f"scaling may wait. Ask the owner to check the node and its connection to port {NODE_PORT} of the other nodes."
     )
     return for_person(ActionKind.FIX_NETWORK, step, targets=titles) if unheard else None
-
-
-def _end_stalled(context: ReadOnlyContext, record: NodeRecord) -> Message:
-    """Advise replacing a node that rejects the primary's entries. That is safe, as the others form a quorum."""
-    step = Step(
-        f"Node {record.name} is connected to the primary but does not accept its transactions, and may not recover on "
-        "its own. The other nodes form a quorum. To replace the node, run:",
-        commands_for(context).delete_pods([record.name]),
-    )
-    return for_person(ActionKind.END_NODES, step, targets=[record.name], command=step.command)
-
-
-def _replace_disconnected(context: ReadOnlyContext, record: NodeRecord) -> Step:
-    """Advise replacing a node that may never follow the primary again. That is safe, as the others form a quorum."""
-    return Step(
-        f"If the network is not the cause, node {record.name} may not reconnect on its own. To replace it, run:",
-        commands_for(context).delete_pods([record.name]),
-    )
 
 
 def silent_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[NodeRecord]:

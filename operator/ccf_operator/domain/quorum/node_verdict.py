@@ -70,6 +70,12 @@ def is_behind(context: ReadOnlyContext, observed: ServiceView, node: str | None)
     return mark.service == context.status.service.public_key and ack.seqno < mark.tx_id.seqno
 
 
+def has_all_nodes(context: ReadOnlyContext) -> bool:
+    """Return whether no node is missing or has failed, so that a joiner would be an extra node."""
+    present = [record for record in context.status.joined_nodes() if not has_failed(record, context.now)]
+    return context.status.attempt is None and len(present) >= context.spec.nodes
+
+
 def has_reliable_quorum(context: ReadOnlyContext, observed: ServiceView) -> bool:
     """Return whether every configuration has a majority of own nodes that work, are up to date and keep running."""
     reliable = {record.node_id for record in context.status.service_nodes() if _is_reliable(context, observed, record)}

@@ -27,6 +27,11 @@ def _describe(context: ReadOnlyContext, record: NodeRecord, cause: ReplacementCa
     match cause:
         case ReplacementCause.REQUESTED:
             return f"Node {record.name} is listed in spec.rollout.replace."
+        case ReplacementCause.ABSENT:
+            assert record.absence is not None
+            return f"Node {record.name} takes no part in the service ({record.absence.cause})."
+        case ReplacementCause.REMOVAL_PROPOSED:
+            return f"The removal of node {record.name} is already proposed."
         case ReplacementCause.UNHEALTHY:
             assert record.unhealthy is not None
             return f"Node {record.name} is unhealthy ({record.unhealthy.reason})."

@@ -21,6 +21,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import service_joiners
 from ccf_operator.domain.membership.reconfiguration import Replacement, next_replacement
 from ccf_operator.domain.membership.scaling import MembershipChanges, coming_joiners, current_membership
+from ccf_operator.domain.membership.trust_objections import trust_objection
 from ccf_operator.domain.nodes.image_probe import is_awaited
 from ccf_operator.domain.nodes.image_refusals import joiner_refusal
 from ccf_operator.domain.nodes.unexpected_answers import cannot_report_state
@@ -32,6 +33,7 @@ from ccf_operator.domain.quorum.eviction_protection import runs_in_pending_pod
 from ccf_operator.domain.quorum.node_verdict import has_failed
 from ccf_operator.domain.quorum.service import ServiceView, unrecorded_nodes
 from ccf_operator.domain.refused_secrets import refused_for_nodes
+from ccf_operator.domain.rollout import failed_nodes
 from ccf_operator.domain.rollout.cause_text import describe_causes
 from ccf_operator.domain.rollout.drained_machines import describe_obstructed_drain, drained_machines
 from ccf_operator.domain.rollout.failures import (
@@ -94,9 +96,36 @@ def find_nodes_left(context: ReadOnlyContext, observed: ServiceView) -> NodesLef
 
 def plan_rollout(context: ReadOnlyContext, observed: ServiceView, left: NodesLeft) -> RolloutPlan:
     """Return what the recorded rollout needs from this reconcile."""
-    rollout, old, trusted = context.status.rollout, left.old, observed.trusted
-    if rollout is None or not (old or left.goes_back):
+    rollout = context.status.rollout
+    if rollout is None or not (left.old or left.goes_back):
         return RolloutPlan()
+    return _plan_for_failed_node(context, observed, left.old) or _plan_for_working_nodes(
+        context, observed, rollout, left
+    )
+
+
+def _plan_for_failed_node(
+    context: ReadOnlyContext, observed: ServiceView, old: Sequence[NodeRecord]
+) -> RolloutPlan | None:
+    """Return the plan that replaces one of the `old` nodes that does not work, or None if none is replaced now."""
+    record = next((record for record in old if failed_nodes.is_due(context, observed, record)), None)
+    if record is None or context.spec.rollout.paused:
+        return None
+    if not failed_nodes.may_begin_replacement(context, observed) and not _has_surge_node(context, observed):
+        return None
+    replacement = Replacement(
+        old=_ids([record]),
+        joins_through=_joins_through(context.status.nodes),
+        failed=record.node_id,
+        leaves_first=failed_nodes.must_leave_first(context, record),
+    )
+    return RolloutPlan(in_progress=True, replacement=replacement, unhealthy=frozenset({record.name}))
+
+
+def _plan_for_working_nodes(
+    context: ReadOnlyContext, observed: ServiceView, rollout: RolloutStatus, left: NodesLeft
+) -> RolloutPlan:
+    old, trusted = left.old, observed.trusted
     if rollout.failure is not None:
         new = [r for r in context.status.live_nodes() if r.node_id in trusted and r not in old]
         old = nodes_to_replace(context, observed, rolls_back=True) if left.goes_back else []
@@ -148,6 +177,8 @@ def add_replacement(
     context: ReadOnlyContext, observed: ServiceView, changes: MembershipChanges, plan: RolloutPlan
 ) -> MembershipChanges:
     """Return the membership changes with the next step of the rollout added."""
+    if plan.replacement.failed is not None:  # No working node leaves before it.
+        return _with_next_step(context, observed, replace(changes, spare=(), too_many=0, replacement=plan.replacement))
     spare = sorted(changes.spare, key=lambda node: node not in plan.unwanted)
     too_many = max(0, changes.too_many - plan.surge)
     changes = replace(
@@ -189,7 +220,7 @@ def _with_next_step(context: ReadOnlyContext, observed: ServiceView, changes: Me
     if needed or changes.ended or changes.too_many or now is None:
         return replace(changes, trust=needed)
     working = (record for record in changes.waiting if not cannot_report_state(context.status, record.name))
-    reachable = _ids(tuple(record for record in working if not record.awaits_dns))
+    reachable = _ids(tuple(record for record in working if trust_objection(context.status, record) is None))
     step = next_replacement(now, reachable, changes.replacement, context.spec.nodes)
     return replace(changes, trust=tuple(r for r in changes.waiting if r.node_id in step.trust), replaced=step.remove)
 
@@ -437,8 +468,14 @@ def _progress(
         if refusal is not None and refusal.refused is RefusedAttestation.TCB:
             return RolloutPhase.WAITING, "The members must allow the CPU model and firmware of the new nodes."
         return RolloutPhase.WAITING, f"The members must allow the code in image {rollout.to.image}."
-    if (first := _blocker(context, observed)) is not None:
+    if changes.replacement.failed is None and (first := _blocker(context, observed)) is not None:
         return first
+    return _progress_of_step(context, observed, changes)
+
+
+def _progress_of_step(
+    context: ReadOnlyContext, observed: ServiceView, changes: MembershipChanges
+) -> tuple[RolloutPhase, str]:
     if changes.replaced or changes.trust:
         leaving = ", ".join(map(context.status.node_title, changes.replaced))
         coming = ", ".join(record.name for record in changes.trust)

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from enum import Enum, auto
 
-from ccf_operator.api.node_status import NodeRecord, UnhealthyReason
-from ccf_operator.api.rollout_status import CurrentRevision, Revision
+from ccf_operator.api.node_status import AbsenceCause, NodeRecord, UnhealthyReason
+from ccf_operator.api.rollout_status import CurrentRevision, Revision, RolloutPhase
 from ccf_operator.api.spec import Rollout
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
@@ -20,7 +20,7 @@ from ccf_operator.domain.placement.departures import Outgoing
 from ccf_operator.domain.quorum.eviction_protection import runs_in_pending_pod
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.rollout.drained_machines import drained_machine
-from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long, is_worth_replacing
+from ccf_operator.domain.rollout.unhealthy_nodes import is_absent_for_long, is_unhealthy_for_long, is_worth_replacing
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_settings
 
 
@@ -28,7 +28,10 @@ class ReplacementCause(Enum):
     """Why a running node must be replaced. If several causes apply, the first one listed counts."""
 
     REQUESTED = auto()
+    ABSENT = auto()
     UNHEALTHY = auto()
+    REMOVAL_PROPOSED = auto()
+    """The node has recovered, but too late. The proposal can pass at any moment, so its replacement must stay."""
     DRAINED = auto()
     DISRUPTED = auto()
     """Kubernetes is about to terminate the node's pod."""
@@ -75,8 +78,12 @@ def replacement_cause(
     """Return why a node must be replaced, or None if it stays. `rolls_back` is set after a rollout has failed."""
     if record.name in context.spec.rollout.replace:
         return ReplacementCause.REQUESTED
+    if is_absent_for_long(context, record):
+        return ReplacementCause.ABSENT
     if is_worth_replacing(context, record):
         return ReplacementCause.UNHEALTHY
+    if _is_proposed_as_unhealthy(context, record):
+        return ReplacementCause.REMOVAL_PROPOSED
     if drained_machine(context.observation.machines, record) is not None:
         return ReplacementCause.DRAINED
     # The replacement of a disrupted primary would join through it, and never contact another node.
@@ -95,8 +102,19 @@ def replacement_cause(
     return None
 
 
+def _is_proposed_as_unhealthy(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether the current rollout found a node unhealthy or absent, and a member has proposed its removal."""
+    rollout, governance = context.status.rollout, context.observation.governance
+    if rollout is None or rollout.phase is RolloutPhase.COMPLETE or record.name not in rollout.unhealthy_nodes:
+        return False
+    if governance is None or governance.problem:
+        return record.node_id in rollout.remove
+    removal = canonical(remove_node(record.node_id or ""))
+    return any(removal in map(canonical, proposal.actions) for proposal in governance.proposals)
+
+
 def volumes_to_set_aside(status: NetworkStatus, rollout_spec: Rollout) -> Iterator[tuple[VolumeRecord, str]]:
-    """Yield the volumes that new nodes must not reuse, with the reason: a damaged ledger or a requested replacement."""
+    """Yield the volumes that new nodes must not reuse, each with the reason."""
     for record in status.nodes:
         volume = status.volume(record.volume)
         if volume is None or volume.next_generation != record.generation + 1 or record.stop is None:
@@ -105,6 +123,8 @@ def volumes_to_set_aside(status: NetworkStatus, rollout_spec: Rollout) -> Iterat
             yield volume, f"Node {record.name}, which used this volume, was listed in spec.rollout.replace."
         elif record.unhealthy is not None and record.unhealthy.reason is UnhealthyReason.LEDGER_DAMAGED:
             yield volume, f"The ledger of node {record.name} on this volume is corrupted."
+        elif record.absence is not None and record.absence.cause is AbsenceCause.DISK_HUNG:
+            yield volume, f"The writes of node {record.name} to this volume did not finish."
 
 
 def nodes_to_replace(context: ReadOnlyContext, observed: ServiceView, *, rolls_back: bool = False) -> list[NodeRecord]:

@@ -1,24 +1,44 @@
-"""This module finds nodes that run and respond but are unreliable. The operator replaces them if that persists."""
+"""This module decides when the operator replaces a node that is unreliable, or that takes no part in the service."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from datetime import datetime, timedelta
+from enum import Enum, auto
 
 from ccf_operator.api.node_status import NodeRecord, Unhealthy, UnhealthyReason
+from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.scaling import current_membership
 from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
 from ccf_operator.domain.nodes.scrubbing import damaged_volumes, present_check
+from ccf_operator.domain.quorum.node_verdict import has_failed
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.quorum.service import ServiceView
+from ccf_operator.model.durations import Duration
 
 REPLACED_AFTER = timedelta(minutes=10)
 """How long a node may be unhealthy. This is longer than a burst of writes or the loading of a large snapshot."""
 REPLACE_AGAIN_AFTER = timedelta(days=1)
 """How long an unhealthy node stays if it replaced another unhealthy node. The cause is then probably elsewhere."""
+
+ABSENT_REPLACED_AFTER = Duration("5m")
+"""The default of `spec.rollout.replaceUnresponsiveAfter`."""
+
+PROVEN_AFTER = timedelta(hours=1)
+"""How long a replacement must have worked for its own absence to count as a new fault."""
+
+
+class Kept(Enum):
+    """Why no timer replaces an absent node."""
+
+    TURNED_OFF = auto()
+    NEVER_CAUGHT_UP = auto()
+    """A node that loads a large snapshot looks like one that hangs."""
+    REPLACEMENT_FAILED = auto()
+    """The node failed soon after it replaced another failed node, so the cause is probably elsewhere."""
 
 
 def judge_health(context: ReadOnlyContext, observed: ServiceView) -> Iterator[tuple[NodeRecord, Unhealthy | None]]:
@@ -79,16 +99,43 @@ def is_worth_replacing(context: ReadOnlyContext, record: NodeRecord) -> bool:
     If the node itself replaced an unhealthy node, the cause is probably elsewhere, so it stays for
     `REPLACE_AGAIN_AFTER`.
     """
+    return is_unhealthy_for_long(context, record) and not _is_recent_replacement(context, record)
+
+
+def tolerated_absence(context: ReadOnlyContext, record: NodeRecord) -> Duration | Kept:
+    """Return how long an absent node may stay before it is replaced, or why it is kept."""
+    assert record.absence is not None
+    wait = context.spec.rollout.replace_unresponsive_after
+    if wait is not None and not wait:
+        return Kept.TURNED_OFF
+    if record.joined_at is None:
+        return Kept.NEVER_CAUGHT_UP
+    if record.absence.since - record.joined_at < PROVEN_AFTER and _is_recent_replacement(context, record):
+        return Kept.REPLACEMENT_FAILED
+    return wait or ABSENT_REPLACED_AFTER
+
+
+def is_absent_for_long(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a node has failed, and the operator no longer waits for it to return."""
+    if record.absence is None or not has_failed(record, context.now):
+        return False
+    if record.stop is not None:
+        return True
+    wait = tolerated_absence(context, record)
+    return not isinstance(wait, Kept) and context.now - record.absence.since >= wait
+
+
+def _is_recent_replacement(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a node may have replaced an unhealthy or failed one within `REPLACE_AGAIN_AFTER`."""
     last = context.status.rollout
-    was_tried = (
-        last is not None
-        and bool(last.unhealthy_nodes)
-        and record.name not in last.unhealthy_nodes
-        and record.planned_at >= last.started_at
-    )
-    return is_unhealthy_for_long(context, record) and not (
-        was_tried and context.now - record.planned_at < REPLACE_AGAIN_AFTER
-    )
+    if last is None or not last.unhealthy_nodes or record.name in last.unhealthy_nodes:
+        return False
+    if record.planned_at < last.started_at or context.now - record.planned_at >= REPLACE_AGAIN_AFTER:
+        return False
+    if last.phase is not RolloutPhase.COMPLETE:
+        return True
+    was_recovered_since = (context.status.service.opened_at or last.started_at) > last.started_at
+    return not was_recovered_since and record.planned_at - last.started_at < REPLACE_AGAIN_AFTER
 
 
 def _with_wrong_clocks(context: ReadOnlyContext) -> list[NodeRecord]:

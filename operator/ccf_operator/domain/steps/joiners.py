@@ -92,7 +92,7 @@ def stop_failed_joiners(draft: Draft, joiners: Iterable[NodeRecord], observed: S
                         warning=True,
                     )
                 )
-        elif what.stop is not None:
+        elif what.stop is not None or what.failure is not None:
             record.stop = what.stop
             if state is JoinerState.NO_SPREAD_PLACE and record.placement is not None:
                 record.placement.failed = True

@@ -87,7 +87,7 @@ def ensure_nodes(draft: Draft, service: ServiceView, rollout: RolloutPlan = _NO_
         if record.ended is not None and record.node_id not in active:
             draft.stop_node(record, StopReason.GONE)
     coming = coming_joiners(joiners, service.trusted)
-    match scale(draft, service, coming, target, rollout.surge, rollout.outgoing):
+    match scale(draft, service, coming, target, rollout.surge, rollout.outgoing, rollout.replacement.failed):
         case WantedJoiners() as wanted:
             plan_joiners(draft, wanted)
         case spare:

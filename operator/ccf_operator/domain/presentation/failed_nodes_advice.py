@@ -1,0 +1,153 @@
+"""Advises on nodes that take no part in a service that has a quorum: the likely cause, and their replacement."""
+
+from __future__ import annotations
+
+from ccf_operator.api.node_status import AbsenceCause, NodeRecord
+from ccf_operator.api.required_action import ActionKind
+from ccf_operator.api.rollout_status import RolloutPhase
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.membership.joiner_planning import service_joiners
+from ccf_operator.domain.membership.scaling import coming_joiners
+from ccf_operator.domain.nodes.records import voting_node_ids
+from ccf_operator.domain.nodes.unresponsive import unresponsive_nodes
+from ccf_operator.domain.presentation.machine_advice import (
+    advise_on_machines,
+    is_stuck_terminating,
+    release_machines,
+    restart_machines,
+)
+from ccf_operator.domain.presentation.message import Message, Step, commands_for, for_person, listed, optional
+from ccf_operator.domain.presentation.network_advice import check_node_network, check_operator_network
+from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
+from ccf_operator.domain.presentation.processor_advice import advise_on_refused_processor
+from ccf_operator.domain.quorum.node_verdict import has_failed, has_reliable_quorum
+from ccf_operator.domain.quorum.service import ServiceView, view_recorded_service
+from ccf_operator.domain.rollout.failed_nodes import is_due, joiner_without_room, would_free_room
+from ccf_operator.domain.rollout.unhealthy_nodes import Kept, tolerated_absence
+
+_ACTIONS = {AbsenceCause.HOST_DOWN: ActionKind.RELEASE_MACHINES, AbsenceCause.DISCONNECTED: ActionKind.FIX_NETWORK}
+
+_KEPT = {
+    Kept.TURNED_OFF: "The operator keeps the node, because spec.rollout.replaceUnresponsiveAfter is 0s.",
+    Kept.NEVER_CAUGHT_UP: "The operator keeps the node, because it has never caught up and may be loading a snapshot.",
+    Kept.REPLACEMENT_FAILED: "The node has only just replaced another failed node, so the operator keeps it for a day. "
+    "Look for a common cause first.",
+}
+
+
+def advise_on_failed_nodes(context: ReadOnlyContext, observed: ServiceView) -> Message | None:
+    """Advise on the failed node that is replaced next. Return None if no trusted node has failed."""
+    trusted = (record for record in context.status.live_nodes() if record.node_id in observed.trusted)
+    failed = [record for record in trusted if has_failed(record, context.now)]
+    if not failed:
+        return None
+    record = next((record for record in failed if is_due(context, observed, record)), failed[0])
+    assert record.absence is not None
+    cause = record.absence.cause
+    diagnosis = diagnose(context, record, cause)
+    if not has_reliable_quorum(context, observed):
+        warning = Step(
+            "Do not stop any node. The operator replaces nodes only while the others form a reliable quorum."
+        )
+        return for_person(_ACTIONS.get(cause, ActionKind.FIX_NETWORK), *diagnosis, warning, targets=[record.name])
+    if is_due(context, observed, record) and not context.spec.rollout.paused:
+        return _advise_during_replacement(context, record).followed_by(optional(*diagnosis))
+    step = _request_replacement(context, record)
+    kind = _ACTIONS.get(cause, ActionKind.REPLACE_NODES)
+    return for_person(kind, *diagnosis, step, targets=[record.name], command=step.command)
+
+
+def diagnose(context: ReadOnlyContext, record: NodeRecord, cause: AbsenceCause) -> list[Step]:
+    """Return the steps that explain and confirm why a node takes no part."""
+    kubectl = commands_for(context).kubectl
+    match cause:
+        case AbsenceCause.HUNG:
+            sync = context.observation.syncs.get(record.name)
+            disk_works = sync is not None and not sync.is_overdue and sync.problem is None
+            what = "its process" if disk_works else "its process or its disk"
+            text = f"Node {record.name} accepts connections but does not reply, so {what} probably hangs."
+            return [Step(f"{text} To read its log, run:", kubectl("logs", record.name, "-c", "ccf", "--tail=50"))]
+        case AbsenceCause.DISK_HUNG:
+            text = f"The disk of node {record.name} hangs: a sync of its ledger does not finish."
+            return [Step(f"{text} Check the storage:", kubectl("describe", "pvc", record.volume))]
+        case AbsenceCause.TERMINATING:
+            text = f"Pod {record.name} stays Terminating, so its disk or its kubelet probably hangs."
+            return [Step(f"{text} Do not force-delete the pod.")]
+        case AbsenceCause.HOST_DOWN:
+            return advise_on_machines(context, [record])
+        case AbsenceCause.REJECTS_ENTRIES:
+            return [Step(f"Node {record.name} is connected to the primary but does not accept its transactions.")]
+        case AbsenceCause.DISCONNECTED | AbsenceCause.OTHER:
+            return check_node_network(context.observation)
+
+
+def _request_replacement(context: ReadOnlyContext, record: NodeRecord) -> Step:
+    commands = commands_for(context)
+    if context.spec.rollout.paused:
+        text = f"The operator cannot replace node {record.name} while the rollout is paused. To resume it, run:"
+        return Step(text, commands.plugin("rollout resume"))
+    wait = tolerated_absence(context, record)
+    plan = (
+        _KEPT[wait] if isinstance(wait, Kept) else f"The operator replaces the node once it has been absent for {wait}."
+    )
+    text = f"The other nodes form a quorum. {plan} To replace node {record.name} now, run:"
+    return Step(text, commands.plugin("replace", record.name))
+
+
+def _advise_during_replacement(context: ReadOnlyContext, record: NodeRecord) -> Message:
+    of_others = [one for one in context.status.obstacles if one.object_name != record.name]
+    return (
+        advise_on_room(context)
+        or advise_on_silent_joiners(context)
+        or advise_on_refused_processor(context)
+        or advise_on_obstacles(of_others, context.namespace)
+        or optional(Step(f"The operator is replacing node {record.name}."))
+    )
+
+
+def advise_on_room(context: ReadOnlyContext) -> Message | None:
+    """Advise on a joiner that cannot be scheduled while a failed node occupies a Kubernetes node, or return None."""
+    joiner = joiner_without_room(context)
+    failed = [record for record in context.status.live_nodes() if has_failed(record, context.now)]
+    if joiner is None or not failed:
+        return None
+    add = Step(f"No Kubernetes node has room for the new node {joiner.name}. Add one.")
+    record = next((record for record in failed if would_free_room(context, record)), None)
+    if record is None:
+        return for_person(ActionKind.REMOVE_OBSTACLE, add, targets=[f"Pod {joiner.name}"])
+    if is_stuck_terminating(context, record):
+        return for_person(ActionKind.RELEASE_MACHINES, add, restart_machines([record]), targets=[record.name])
+    if not has_reliable_quorum(context, view_recorded_service(context)):
+        return None
+    delete = commands_for(context).delete_pods([record.name])
+    stop = Step(f"Alternatively, stop node {record.name} to make room. The other nodes form a quorum:", delete)
+    return for_person(ActionKind.END_NODES, add, stop, targets=[record.name], command=delete)
+
+
+def advise_on_silent_joiners(context: ReadOnlyContext) -> Message | None:
+    """Advise on an unresponsive joiner that is not trusted yet, and so holds up every replacement, or return None."""
+    coming = coming_joiners(service_joiners(context.status), voting_node_ids(context.status))
+    silent = unresponsive_nodes(coming, context.now)
+    if not silent:
+        return None
+    name = silent[0].name
+    command = commands_for(context).plugin("replace", name)
+    step = Step(f"If the network works, the new node {name} may hang. To start another one, run:", command)
+    checks = check_operator_network(context, silent)
+    return for_person(ActionKind.FIX_NETWORK, *checks, step, targets=[name], command=command)
+
+
+def advise_on_stopping_nodes(context: ReadOnlyContext) -> Message | None:
+    """Advise on the stopped nodes that do not terminate and that a rollout waits for, or return None."""
+    rollout = context.status.rollout
+    if rollout is None or rollout.phase is not RolloutPhase.STOPPING_NODE:
+        return None
+    stuck = [record for record in context.status.current_nodes() if record.stop and has_failed(record, context.now)]
+    return release_machines(context, stuck) if stuck else None
+
+
+def describe_removed_nodes(context: ReadOnlyContext) -> str:
+    """Describe the removed nodes that have not terminated. The result is empty if there are none."""
+    status = context.status
+    names = [record.name for record in status.nodes if status.is_removed(record) and has_failed(record, context.now)]
+    return f"The removed {listed('node', names)} may still be running." if names else ""

@@ -486,14 +486,26 @@ spec:
                     - Disabled
                     default: Automatic
                   quorumLossWindow:
-                    description: How long the operator must see no quorum before it reports the verdict Suspected. A suspected
-                      loss never starts a recovery. A proven loss starts one immediately, without waiting for this window.
+                    description: How long the operator must see no quorum before it reports the verdict Suspected. That verdict
+                      never starts a recovery. A proven loss starts one immediately, without waiting for this window.
                     type: string
                     maxLength: 32
                     default: 30s
                     x-kubernetes-validations:
                     - rule: self.matches(r'^([0-9]+(h|ms|m|s))+$')
                       message: Use a number with the unit h, m, s or ms, such as 30s, 10m or 500ms.
+                  fenceStuckQuorumAfter:
+                    description: If set, the operator stops the responding nodes and recovers the service after they have
+                      shown for this long that no quorum exists, for example because one node has crashed and another hangs.
+                      It does so only in Automatic mode, and only if it can rule out data loss without the unresponsive nodes.
+                      The minimum is 15s, and the operator always waits at least three election timeouts.
+                    type: string
+                    maxLength: 32
+                    x-kubernetes-validations:
+                    - rule: self.matches(r'^([0-9]+(h|ms|m|s))+$')
+                      message: Use a number with the unit h, m, s or ms, such as 30s, 10m or 500ms.
+                    - rule: duration(self) >= duration('15s')
+                      message: Use at least 15s, such as 2m. To turn this off, remove the field.
                   startDeadline:
                     description: How long a recovery candidate can wait for its pod to be created and scheduled. It is also
                       how long the pod of any node can stay in each state before CCF starts. After that time, the operator
@@ -1651,6 +1663,15 @@ spec:
                       it is a timestamp.
                     type: string
                     maxLength: 64
+                  replaceUnresponsiveAfter:
+                    description: How long a node may take no part in the service before the operator replaces it, for example
+                      because it hangs or is cut off from the primary. The other nodes must form a quorum. The default is
+                      5m, and the operator always waits at least 30s. With 0s, it replaces such a node only on request.
+                    type: string
+                    maxLength: 32
+                    x-kubernetes-validations:
+                    - rule: self.matches(r'^([0-9]+(h|ms|m|s))+$')
+                      message: Use a number with the unit h, m, s or ms, such as 30s, 10m or 500ms.
               consensus:
                 description: Settings of the consensus protocol.
                 type: object
@@ -3524,10 +3545,11 @@ spec:
                       the spec, or return to the previous image. Decide: create a CCFRecoveryDecision. FixInputs: correct
                       the spec or the objects that it refers to. FixNetwork: restore connectivity between the operator and
                       the nodes. ReleaseMachines: check the Kubernetes nodes of unresponsive CCF nodes, and declare those
-                      that are permanently lost. EndNodes: delete the pods of the nodes. KeepVolumes: prevent the deletion
-                      of volumes, or restore them. RemoveObstacle: resolve the first item of status.obstacles. FreeNames:
-                      delete or rename the objects whose names the network needs. RestoreStatus: restore a newer copy of the
-                      status. RecreateNetwork: delete the network and create it again.'
+                      that are permanently lost. EndNodes: delete the pods of the nodes. ReplaceNodes: request the replacement
+                      of the nodes. KeepVolumes: prevent the deletion of volumes, or restore them. RemoveObstacle: resolve
+                      the first item of status.obstacles. FreeNames: delete or rename the objects whose names the network
+                      needs. RestoreStatus: restore a newer copy of the status. RecreateNetwork: delete the network and create
+                      it again.'
                     type: string
                     enum:
                     - OpenService
@@ -3542,6 +3564,7 @@ spec:
                     - FixNetwork
                     - ReleaseMachines
                     - EndNodes
+                    - ReplaceNodes
                     - KeepVolumes
                     - RemoveObstacle
                     - FreeNames
@@ -3794,6 +3817,17 @@ spec:
                   unseenSince:
                     type: string
                     format: date-time
+                  stuck:
+                    type: object
+                    properties:
+                      since:
+                        type: string
+                        format: date-time
+                      commit:
+                        description: Internal.
+                        type: string
+                    required:
+                    - since
                   message:
                     type: string
                   evidence:
@@ -4162,6 +4196,28 @@ spec:
                           type: integer
                       required:
                       - reason
+                      - since
+                    absence:
+                      type: object
+                      properties:
+                        cause:
+                          type: string
+                          enum:
+                          - Hung
+                          - DiskHung
+                          - HostDown
+                          - Disconnected
+                          - RejectsEntries
+                          - Terminating
+                          - Other
+                        since:
+                          type: string
+                          format: date-time
+                        acknowledged:
+                          description: Internal.
+                          type: integer
+                      required:
+                      - cause
                       - since
                     silence:
                       description: Set while the node's container is running but the node does not respond to the operator.

@@ -512,6 +512,9 @@ RULES: dict[str, tuple[Rule, ...]] = {
             "ReadWriteOncePod. Set retention: KeepAll, or enable scrubbing.",
         ),
     ),
+    ".spec.recovery.fenceStuckQuorumAfter": (
+        Rule("duration(self) >= duration('15s')", "Use at least 15s, such as 2m. To turn this off, remove the field."),
+    ),
     ".spec.recovery.standingApproval.outOfService": (
         Rule(
             "duration(self.rpo) >= duration('30s')",

@@ -146,6 +146,15 @@ class QuorumEvidence(StatusModel):
     detail: str = Field(default="", description="Additional information about a node that does not respond.")
 
 
+class StuckQuorum(StatusModel):
+    """The wait of `spec.recovery.fenceStuckQuorumAfter`."""
+
+    since: Moment = Field(description="Time since which the responding nodes have shown that no quorum exists.")
+    commit: Internal[RecordedTxID | None] = Field(
+        default=None, description="Last committed TxID that they report. Any change restarts the wait."
+    )
+
+
 class QuorumStatus(StatusModel):
     """The operator's assessment of the quorum, with its evidence."""
 
@@ -158,6 +167,9 @@ class QuorumStatus(StatusModel):
     since: Moment | None = Field(default=None, description="Time when the verdict last changed.")
     unseen_since: Moment | None = Field(
         default=None, description="Time since which the operator has not seen a quorum."
+    )
+    stuck: StuckQuorum | None = Field(
+        default=None, description="Set while the wait of `spec.recovery.fenceStuckQuorumAfter` is running."
     )
     message: str = Field(default="", description="Human-readable explanation of the verdict.")
     evidence: list[QuorumEvidence] = Field(

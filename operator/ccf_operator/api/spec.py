@@ -257,8 +257,15 @@ class Recovery(ApiModel):
     )
     quorum_loss_window: Duration = Field(
         default=Duration("30s"),
-        description="How long the operator must see no quorum before it reports the verdict Suspected. A suspected "
-        "loss never starts a recovery. A proven loss starts one immediately, without waiting for this window.",
+        description="How long the operator must see no quorum before it reports the verdict Suspected. That verdict "
+        "never starts a recovery. A proven loss starts one immediately, without waiting for this window.",
+    )
+    fence_stuck_quorum_after: Duration | None = Field(
+        default=None,
+        description="If set, the operator stops the responding nodes and recovers the service after they have shown "
+        "for this long that no quorum exists, for example because one node has crashed and another hangs. It does so "
+        "only in Automatic mode, and only if it can rule out data loss without the unresponsive nodes. The minimum is "
+        "15s, and the operator always waits at least three election timeouts.",
     )
     start_deadline: Duration = Field(
         default=Duration("10m"),

@@ -15,7 +15,6 @@ from ccf_operator.domain.effects import Effect
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.phase.facts import Facts
 from ccf_operator.domain.quorum.service import view_recorded_service
-from ccf_operator.domain.quorum.verdict import judge_service_loss
 from ccf_operator.domain.requeue import BUSY, requeue_after
 from ccf_operator.domain.steps import (
     decisions,
@@ -99,7 +98,7 @@ def decide(observation: Observation) -> Plan:
     view = view_recorded_service(draft)
     # Quorum loss is judged once, against the configuration that the view has just updated.
     service.update_service(draft, view)
-    loss = judge_service_loss(draft, view)
+    loss = service.judge_quorum_loss(draft, view)
     # A recovery attempt is measured against the high-water mark and the ledgers, so they are recorded before it begins.
     service.update_quorum_records(draft, view, loss)
     service.update_service_records(draft, view)

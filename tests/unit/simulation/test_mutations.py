@@ -1908,7 +1908,7 @@ MUTATIONS = (
     Mutation(
         16,
         "a volume leaves a deleted host before its node is retired",
-        "domain.membership.joiner_planning.relevant_node_ids",
+        "api.status.NetworkStatus.relevant_node_ids",
         lambda _status: set(),
         UnitTest(
             "domain.membership.test_volume_moves",

@@ -144,10 +144,11 @@ def _can_rule_out_loss(context: ReadOnlyContext) -> bool:
     if context.spec.recovery.trust_machine_disks:
         return len(provable) >= deciding_minority(len(nodes))
     known = [record for node in provable if (record := context.status.by_node_id(node)) is not None]
-    return sum(map(_will_have_all_writes, known)) >= deciding_minority(len(nodes))
+    return sum(map(will_have_all_writes, known)) >= deciding_minority(len(nodes))
 
 
-def _will_have_all_writes(record: NodeRecord) -> bool:
+def will_have_all_writes(record: NodeRecord) -> bool:
+    """Return whether the operator can prove, once a node has terminated, that its host has kept all of its writes."""
     if record.ended is not None:
         return record.ended.has_all_writes
     return is_synchronous(record) or (record.machine is not None and record.machine.boot_id is not None)

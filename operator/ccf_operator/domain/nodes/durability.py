@@ -59,6 +59,12 @@ def _periodic(known: NodeDurability, pod: PodView, report: SyncReport | None) ->
     return known if report.problem else NodeDurability(mode=known.mode, state=SyncState.WORKING)
 
 
+def is_sync_stuck(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a node's `sync` container responds, and reports a sync that neither finishes nor fails."""
+    report = context.observation.syncs.get(record.name)
+    return report is not None and report.is_overdue and report.problem is None
+
+
 def _failed(known: NodeDurability, message: str) -> NodeDurability:
     return NodeDurability(mode=known.mode, state=SyncState.FAILED, message=message)
 

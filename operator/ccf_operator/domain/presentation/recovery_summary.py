@@ -19,6 +19,7 @@ from ccf_operator.domain.presentation.machine_advice import (
     advise_on_gone_pods,
     advise_on_machines,
     advise_on_unreported,
+    is_stuck_terminating,
     release_machines,
 )
 from ccf_operator.domain.presentation.message import (
@@ -147,7 +148,8 @@ def advise_on_doubt(context: ReadOnlyContext) -> Message:
     if is_old_service_discarded(context.attempt, context.uid):
         return release_machines(context, nodes).preceded_by(Step("If the attempt stays in this state, continue below."))
     fenced = [r for r in nodes if r.stop is not None and r.ended is None]
-    if fenced and context.attempt.winner is None and judge_deadlock(context) is Deadlock.CONFIRMED:
+    cannot_exit = any(is_stuck_terminating(context, record) for record in fenced)
+    if fenced and context.attempt.winner is None and (cannot_exit or judge_deadlock(context) is Deadlock.CONFIRMED):
         return release_machines(context, fenced)
     unclear = unreported.unreported_nodes(context, nodes)
     unclear += [r for r in nodes if r.ended is not None and may_have_run_unseen(r.ended)]

@@ -43,6 +43,7 @@ from ccf_operator.domain.presentation.silent_nodes_advice import (
     describe_problems,
     start_recovery,
 )
+from ccf_operator.domain.presentation.stuck_quorum_advice import advise_on_stuck_quorum, describe_hangs
 from ccf_operator.domain.presentation.volume_summary import advise_on_backfills, describe_backfills
 from ccf_operator.domain.quorum.service import ServiceView, unrecorded_nodes
 from ccf_operator.model import labels
@@ -109,7 +110,8 @@ def nodes_silent(context: ReadOnlyContext, service: ServiceView, membership: Mem
 
 
 def quorum_suspected(context: ReadOnlyContext, service: ServiceView) -> Message:
-    advice = advise_on_suspected_loss(context, service)
+    advice = advise_on_stuck_quorum(context, service)
+    advice = advice or advise_on_suspected_loss(context, service).preceded_by(*describe_hangs(context, service))
     return Message(context.status.quorum.message).with_advice(advice)
 
 

@@ -11,6 +11,7 @@ from ccf_operator.api.node_status import AbsenceCause, NodeAbsence, NodeRecord, 
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.ccf.node_responses import Ack
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.nodes.durability import is_sync_stuck
 from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.nodes.records import voting_node_ids
 from ccf_operator.domain.quorum.node_verdict import FAILED_AFTER, follows_primary, is_behind
@@ -60,8 +61,7 @@ def cause_of_silence(context: ReadOnlyContext, record: NodeRecord) -> AbsenceCau
     pod = context.pod(record)
     if pod is None or not is_reported_running(context, record):
         return AbsenceCause.HOST_DOWN
-    sync = context.observation.syncs.get(record.name)
-    if sync is not None and sync.is_overdue and sync.problem is None:
+    if is_sync_stuck(context, record):
         return AbsenceCause.DISK_HUNG
     if pod.deleting:
         return AbsenceCause.TERMINATING

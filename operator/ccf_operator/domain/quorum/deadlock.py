@@ -25,7 +25,7 @@ from ccf_operator.ccf.node_responses import ConsensusConfig, ConsensusDetails
 from ccf_operator.ccf.states import LeadershipState
 from ccf_operator.domain.quorum.quorum_loss import NodeIds, has_lost_majority
 
-_NOT_PRIMARY = frozenset(LeadershipState) - {LeadershipState.LEADER}
+NOT_PRIMARY = frozenset(LeadershipState) - {LeadershipState.LEADER}
 """Known states only: a node in a state that this operator does not know may be the primary."""
 
 _HOLDS_NO_VOTES = frozenset({LeadershipState.FOLLOWER, LeadershipState.PRE_VOTE_CANDIDATE})
@@ -119,7 +119,7 @@ def may_commit_past(survivor: Survivor, config: ConsensusConfig, ended: Set[str]
     """
     consensus = survivor.consensus
     following = next((other for other in survivor.configs if other.seqno > config.seqno), None)
-    if consensus is None or consensus.leadership in _NOT_PRIMARY or following is None:
+    if consensus is None or consensus.leadership in NOT_PRIMARY or following is None:
         return False
     behind = {node for node, ack in consensus.acks.items() if ack.seqno < following.seqno}
     return not has_lost_majority(config.nodes, behind & ended)

@@ -52,7 +52,7 @@ class Testimony:
 
 
 class Deadlock(Enum):
-    """Whether the survivors' answers show that a pending reconfiguration blocks the service permanently."""
+    """Whether the survivors' answers show that a pending reconfiguration or a hung node blocks the service."""
 
     NOT_SHOWN = auto()
     EXPECTED = auto()
@@ -64,7 +64,7 @@ class Deadlock(Enum):
 class QuorumLoss:
     """Whether the terminated nodes alone prove the loss of quorum, with an explanation in `why`.
 
-    If they do not, `deadlock` states whether the surviving nodes are permanently blocked anyway.
+    If they do not, `deadlock` states whether the surviving nodes are blocked anyway.
     """
 
     proven: bool

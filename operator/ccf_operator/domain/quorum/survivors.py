@@ -36,7 +36,7 @@ def judge_deadlock(context: ReadOnlyContext) -> Deadlock:
     if known is None or known.service != context.status.service.public_key:
         return Deadlock.NOT_SHOWN
     silent = nodes_without_answer(context)
-    if not all(_is_being_fenced(context, record) for record in silent):
+    if not all(is_being_fenced(context, record) for record in silent):
         return Deadlock.NOT_SHOWN
     survivors = [
         found for record in context.status.service_nodes() if (found := read_survivor(context, record)) is not None
@@ -96,7 +96,8 @@ def is_fencing_on_time(attempt: Attempt | None, now: datetime) -> bool:
     return started is not None and now - started < FENCING_TIME
 
 
-def _is_being_fenced(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def is_being_fenced(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether the attempt has just deleted a node's pod, so that the node is expected to terminate."""
     pod = context.pod(record)
     stopping = record.stop is StopReason.FENCED and pod is not None and pod.deleting
     return stopping and record.alive_evidence is None and is_fencing_on_time(context.status.attempt, context.now)

@@ -7,7 +7,7 @@ from datetime import datetime
 
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import Command
-from ccf_operator.api.service_status import Participation, QuorumEvidence, QuorumStatus, Verdict
+from ccf_operator.api.service_status import Configuration, Participation, QuorumEvidence, QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.ownership import describe_foreign_nodes
@@ -21,7 +21,7 @@ from ccf_operator.domain.nodes.unresponsive import (
 )
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.node_verdict import has_failed
-from ccf_operator.domain.quorum.quorum_loss import Deadlock, QuorumLoss, judge_loss, possible_configurations
+from ccf_operator.domain.quorum.quorum_loss import Deadlock, NodeIds, QuorumLoss, judge_loss, possible_configurations
 from ccf_operator.domain.quorum.service import ServiceView, possibly_trusted, terminated_nodes, unrecorded_nodes
 from ccf_operator.domain.quorum.survivors import judge_deadlock
 from ccf_operator.domain.quorum.unheard_by_primary import describe_unheard, is_unheard_by_primary
@@ -50,18 +50,25 @@ def judge_service_loss(context: ReadOnlyContext, observed: ServiceView) -> Quoru
         )
     if configuration is None:
         return QuorumLoss(False, "The operator knows of no committed configuration.")
-    known = set(configuration.nodes).union(*configuration.pending)
-    joiners = [r for r in context.status.service_nodes() if r.command is Command.JOIN]
-    possible = possible_configurations(
-        set(configuration.nodes),
-        [set(p) for p in configuration.pending],
-        possibly_trusted(context, observed, known, joiners),
-    )
+    possible = possibly_active(context, observed, configuration)
     loss = judge_loss(possible, terminated_nodes(context.status.nodes), observed.testimonies())
     if loss.proven or (deadlock := judge_deadlock(context)) is Deadlock.NOT_SHOWN:
         return loss
     why = "The surviving nodes are still running, but they cannot form a majority without nodes that have terminated."
     return QuorumLoss(False, why, deadlock)
+
+
+def possibly_active(
+    context: ReadOnlyContext, observed: ServiceView, configuration: Configuration
+) -> frozenset[NodeIds]:
+    """Return the recorded configurations, and those that the members may have created unobserved."""
+    known = set(configuration.nodes).union(*configuration.pending)
+    joiners = [r for r in context.status.service_nodes() if r.command is Command.JOIN]
+    return possible_configurations(
+        set(configuration.nodes),
+        [set(p) for p in configuration.pending],
+        possibly_trusted(context, observed, known, joiners),
+    )
 
 
 def judge_quorum(context: ReadOnlyContext, observed: ServiceView, loss: QuorumLoss) -> QuorumStatus:
@@ -92,6 +99,7 @@ def judge_quorum(context: ReadOnlyContext, observed: ServiceView, loss: QuorumLo
         verdict=verdict,
         since=before.since if before.verdict is verdict else context.now,
         unseen_since=unseen_since,
+        stuck=before.stuck,
         message=message,
         evidence=evidence,
     )

@@ -42,7 +42,7 @@ from ccf_operator.domain.recovery.fencing import is_machine_down
 from ccf_operator.domain.recovery.orphaned_joiners import are_joiners_orphaned, committed_nodes, was_never_open
 from ccf_operator.domain.recovery.transitions import AttemptState
 from ccf_operator.domain.recovery.two_services import is_old_service_discarded, request_service_choice
-from ccf_operator.domain.recovery.waiting import GRACE, is_host_lost
+from ccf_operator.domain.recovery.waiting import GRACE, is_host_lost, is_host_occupied
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.txid import TxID
 
@@ -348,7 +348,8 @@ def _awaited_until(context: ReadOnlyContext, record: NodeRecord) -> datetime:
     joined = [it.joined_at for it in _network(context) if it.joined_at is not None and it.ended is None]
     lacks_disk = record.state is PodState.ATTACHING and record.generation == 0
     is_blocked = lacks_disk or record.state is PodState.UNSCHEDULED
-    if is_blocked and len(joined) >= majority(context.spec.nodes) and is_host_lost(context):
+    lacks_host = is_host_lost(context) or is_host_occupied(context.status)
+    if is_blocked and len(joined) >= majority(context.spec.nodes) and lacks_host:
         return max(*joined, record.planned_at, context.attempt.timeline.losers_gone_at or context.now) + GRACE
     pod = context.pod(record)
     if pod is not None and (pod.ccf.running or pod.stage.running):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from ccf_operator.api.event_reasons import EventReason
+from ccf_operator.domain.decisions.timed_fencing import with_stuck_quorum
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.first_node import identified_service
 from ccf_operator.domain.membership.joiner_planning import service_joiners
@@ -25,7 +26,8 @@ from ccf_operator.domain.quorum.service import (
     updated_service,
     updated_volumes,
 )
-from ccf_operator.domain.quorum.verdict import judge_quorum, verdict_events
+from ccf_operator.domain.quorum.stuck_quorum import updated_stuck_quorum
+from ccf_operator.domain.quorum.verdict import judge_quorum, judge_service_loss, verdict_events
 from ccf_operator.domain.steps import corrections
 from ccf_operator.domain.steps.joiners import update_joined, update_unknown_joiner
 
@@ -43,6 +45,13 @@ def update_service(draft: Draft, service: ServiceView) -> None:
         draft.add(Event(EventReason.SERVICE_OPENED, "The members have opened the service."))
     corrections.correct_configuration(draft, service)
     status.configuration = updated_configuration(status.configuration, service, draft.now)
+
+
+def judge_quorum_loss(draft: Draft, service: ServiceView) -> QuorumLoss:
+    """Record since when the quorum has been stuck, and return whether it is lost."""
+    loss = judge_service_loss(draft, service)
+    draft.status.quorum.stuck = None if loss.proven else updated_stuck_quorum(draft, service)
+    return with_stuck_quorum(draft, loss)
 
 
 def update_quorum_records(draft: Draft, service: ServiceView, loss: QuorumLoss) -> None:

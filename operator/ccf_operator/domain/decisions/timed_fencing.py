@@ -1,0 +1,168 @@
+"""Decides whether the operator fences a stuck quorum without an administrator (rule 40).
+
+Fencing cannot be undone, whereas a hung node may return. The operator therefore fences only if it expects the recovery
+to finish without the unresponsive nodes and without any approval.
+"""
+
+from __future__ import annotations
+
+from ccf_operator.api.attempt_status import ArchiveClaimState
+from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.obstacle_status import ObstacleReason
+from ccf_operator.api.spec import RecoveryMode
+from ccf_operator.domain.archive.claim import archive_claim_obstacle, needs_archive_claim, owner_check_pod
+from ccf_operator.domain.archive.pods import failure_of, site_name
+from ccf_operator.domain.cluster.deletions import why_not_readable
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.decisions import start_recovery
+from ccf_operator.domain.effects import CreateNode, DeletePod, ReleasePod, UngatePod
+from ccf_operator.domain.membership.joiner_planning import is_cordoned, is_machine_available
+from ccf_operator.domain.nodes.durability import is_sync_stuck
+from ccf_operator.domain.nodes.image_refusals import may_start_candidate
+from ccf_operator.domain.nodes.ledger_sources import is_known_as_damaged
+from ccf_operator.domain.nodes.liveness import is_reported_running
+from ccf_operator.domain.protection.opening_hold import nodes_to_check
+from ccf_operator.domain.protection.platform import nodes_not_on_snp, requires_snp
+from ccf_operator.domain.quorum.quorum_loss import Deadlock, QuorumLoss, deciding_minority
+from ccf_operator.domain.quorum.stuck_quorum import leaderless_nodes
+from ccf_operator.domain.quorum.survivors import is_being_fenced
+from ccf_operator.domain.recovery.data_loss.assessment import doubt_despite_trusted_disks
+from ccf_operator.domain.recovery.fencing import may_still_answer
+from ccf_operator.domain.recovery.next_attempt import is_latest_generation, survivors_to_keep
+
+ELECTIONS_AWAITED = 3
+"""The shortest wait, in election timeouts. A node also reports no primary during an election."""
+
+_REQUIRED_CONDITIONS = ("Recoverable", "ServicesReady")
+
+
+def with_stuck_quorum(context: ReadOnlyContext, loss: QuorumLoss) -> QuorumLoss:
+    """Return `loss`, or a deadlock if the quorum has been stuck for the configured time and may be fenced."""
+    if loss.permits_fencing or context.status.quorum.stuck is None:
+        return loss
+    why = (
+        "The responding nodes have had no quorum for the time in spec.recovery.fenceStuckQuorumAfter, so the operator "
+        "no longer waits for the unresponsive ones."
+    )
+    if _is_wait_over(context) and fencing_obstacle(context) is None and _is_archive_checked(context):
+        return QuorumLoss(False, why, Deadlock.CONFIRMED)
+    if any(is_being_fenced(context, record) for record in leaderless_nodes(context)):
+        return QuorumLoss(False, why, Deadlock.EXPECTED)
+    return loss
+
+
+def _is_wait_over(context: ReadOnlyContext) -> bool:
+    stuck, wait = context.status.quorum.stuck, context.spec.recovery.fence_stuck_quorum_after
+    if stuck is None or wait is None:
+        return False
+    if any(may_still_answer(context.observation, record) for record in context.status.service_nodes()):
+        return False
+    return context.now - stuck.since >= max(wait, ELECTIONS_AWAITED * context.spec.consensus.election_timeout)
+
+
+def fencing_obstacle(context: ReadOnlyContext) -> str | None:
+    """Return why the operator leaves a stuck quorum to an administrator, or None if it knows no reason."""
+    return (
+        _policy_obstacle(context)
+        or _ledger_obstacle(context)
+        or start_recovery.obstacle(context)
+        or _pod_obstacle(context)
+        or _archive_obstacle(context)
+        or _opening_obstacle(context)
+    )
+
+
+def _policy_obstacle(context: ReadOnlyContext) -> str | None:
+    recovery, status = context.spec.recovery, context.status
+    if recovery.fence_stuck_quorum_after is None:
+        return "The field spec.recovery.fenceStuckQuorumAfter is not set."
+    if recovery.mode is not RecoveryMode.AUTOMATIC:
+        return f"The field spec.recovery.mode is {recovery.mode}."
+    if status.paused is not None:
+        return "An administrator has paused recovery."
+    if status.service.opened_at is None or status.is_superseded:
+        return "This network has no open service."
+    if status.prior_networks or (status.attempt is not None and status.attempt.winner is not None):
+        return "The members may have opened a recovered service."
+    return None
+
+
+def _ledger_obstacle(context: ReadOnlyContext) -> str | None:
+    """Return an obstacle unless the ledgers of the terminated and responding nodes overlap every quorum."""
+    known = context.status.configuration
+    assert known is not None
+    terminated = [record for record in context.status.service_nodes() if record.ended is not None]
+    stoppable = [record for record in leaderless_nodes(context) if _can_be_stopped(context, record)]
+    readable = {record.node_id for record in (*terminated, *stoppable) if _has_whole_ledger(context, record)}
+    is_covered = all(
+        len(readable.intersection(nodes)) >= deciding_minority(len(nodes)) for nodes in (known.nodes, *known.pending)
+    )
+    if not is_covered or survivors_to_keep(context):
+        return "Without the unresponsive nodes, too few ledgers are known to be complete and readable."
+    return None
+
+
+def _can_be_stopped(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    return is_reported_running(context, record) and not is_sync_stuck(context, record)
+
+
+def _has_whole_ledger(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a candidate can read all that a node wrote. `trustMachineDisks` is no proof of that."""
+    status = context.status
+    if record.node_id is None or record.backfill is not None or is_known_as_damaged(status, record.volume):
+        return False
+    if not is_latest_generation(status, record.volume, record.generation):
+        return False
+    if doubt_despite_trusted_disks(status, record.node_id) is not None:
+        return False
+    return (
+        record.joined_at is not None
+        and start_recovery.will_have_all_writes(record)
+        and _can_run_candidate(context, record)
+    )
+
+
+def _can_run_candidate(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    machines = context.observation.machines
+    full = {one.object_name for one in context.status.obstacles if one.reason == ObstacleReason.VOLUME_FULL}
+    if record.machine is None or record.volume in full or why_not_readable(context, record.volume) is not None:
+        return False
+    return is_machine_available(machines, record.machine.name) and not is_cordoned(machines, record.machine.name)
+
+
+def _pod_obstacle(context: ReadOnlyContext) -> str | None:
+    fallback = context.status.fallback
+    if not may_start_candidate(context) or (fallback is not None and fallback.failure is not None):
+        return "The operator has no usable image or security policy for the candidates."
+    for refusal in context.observation.refusals:
+        if isinstance(refusal.effect, CreateNode | UngatePod | DeletePod | ReleasePod):
+            return f"The API server refuses a request for {refusal.about}."
+    return None
+
+
+def _archive_obstacle(context: ReadOnlyContext) -> str | None:
+    if not needs_archive_claim(context):
+        return None
+    check = owner_check_pod(context)
+    failure = failure_of(context, check) if check is not None else None
+    return archive_claim_obstacle(context) or (f"The archive cannot be claimed: {failure}" if failure else None)
+
+
+def _is_archive_checked(context: ReadOnlyContext) -> bool:
+    """Return whether a site has just found that it still owns its archive. Other networks need no claim."""
+    attempt = context.status.attempt
+    if site_name(context) is None:
+        return True
+    if attempt is not None:
+        return attempt.claim is not None and attempt.claim.state is ArchiveClaimState.CONFIRMED
+    check = owner_check_pod(context)
+    return check is not None and check.done_at is not None and not check.wanted.outdated
+
+
+def _opening_obstacle(context: ReadOnlyContext) -> str | None:
+    for condition in context.status.conditions:
+        if condition.type in _REQUIRED_CONDITIONS and condition.status == "False":
+            return f"The condition {condition.type} is False."
+    if requires_snp(context.spec) and nodes_not_on_snp(nodes_to_check(context.status), context.now):
+        return "The recovered service could not open, because its nodes would not run on SEV-SNP."
+    return None

@@ -1,0 +1,53 @@
+"""Advises on a service that shows no quorum while some of its nodes seem to hang."""
+
+from __future__ import annotations
+
+from ccf_operator.api.decision import Action
+from ccf_operator.api.node_status import AbsenceCause
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.decisions.timed_fencing import fencing_obstacle
+from ccf_operator.domain.nodes.liveness import is_reported_running
+from ccf_operator.domain.nodes.unresponsive import unresponsive_nodes
+from ccf_operator.domain.presentation.failed_nodes_advice import diagnose
+from ccf_operator.domain.presentation.message import Message, Step, for_decision
+from ccf_operator.domain.presentation.network_advice import check_node_network
+from ccf_operator.domain.presentation.silent_nodes_advice import advise_on_suspected_loss, silent_nodes, start_recovery
+from ccf_operator.domain.quorum.absence import cause_of_silence
+from ccf_operator.domain.quorum.service import ServiceView
+from ccf_operator.domain.quorum.stuck_quorum import is_quorum_stuck, leaderless_nodes
+
+
+def advise_on_stuck_quorum(context: ReadOnlyContext, observed: ServiceView) -> Message | None:
+    """Advise on a service whose responding nodes show that it cannot commit. Return None for any other service.
+
+    A node that is not reported as running needs the advice about its Kubernetes node instead.
+    """
+    silent = silent_nodes(context, observed)
+    if not is_quorum_stuck(context, observed):
+        return None
+    obstacle = fencing_obstacle(context)
+    if obstacle is None:
+        plan = f"The operator starts a recovery once this has lasted {context.spec.recovery.fence_stuck_quorum_after}."
+    else:
+        plan = f"The operator does not start a recovery automatically. {obstacle}"
+    finding = Step(f"The responding nodes show that the service has no quorum, so no write succeeds. {plan}")
+    if not all(is_reported_running(context, record) for record in silent):
+        return advise_on_suspected_loss(context, observed).preceded_by(finding)
+    start = start_recovery(
+        context,
+        "The service continues if the unresponsive nodes return. To terminate all nodes and recover it now, run:",
+    )
+    checks = describe_hangs(context, observed) or check_node_network(context.observation)
+    return for_decision(Action.START, finding, *checks, start)
+
+
+def describe_hangs(context: ReadOnlyContext, observed: ServiceView) -> list[Step]:
+    """Return the diagnosis of the nodes that seem to hang. It is empty unless another node reports no primary."""
+    if not leaderless_nodes(context):
+        return []
+    steps = []
+    for record in unresponsive_nodes(silent_nodes(context, observed), context.now):
+        cause = cause_of_silence(context, record)
+        if cause in (AbsenceCause.HUNG, AbsenceCause.DISK_HUNG):
+            steps += diagnose(context, record, cause)
+    return steps

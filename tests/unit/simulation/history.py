@@ -20,6 +20,7 @@ from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.ccf.node_responses import ConnectionFailure, NodeAnswers
 from ccf_operator.controller.execute.refused_effects import RefusedEffects, dependencies, refusal
 from ccf_operator.controller.observe.node_poller import NODE_POLL_TIMEOUT
+from ccf_operator.controller.observe.observer import LONGEST_GAP
 from ccf_operator.domain import effects as fx
 from ccf_operator.domain.decide import Plan, decide
 from ccf_operator.domain.governance.endpoint import service_for_members
@@ -136,11 +137,23 @@ class History:
         self.statuses: list[NetworkStatus] = []
         """Every status written since the status was last lost, oldest first."""
         self.invariants = Invariants()
+        self.watched_since: datetime | None = None
+        self._observed_at = self.now
 
     # The operator
 
     def _seconds(self) -> float:
         return self.now.timestamp()
+
+    def watch(self) -> None:
+        """Tell the operator since when it has watched without a gap. Otherwise, it must always assume a gap."""
+        self.watched_since = self._observed_at = self.now
+
+    def _updated_watch(self) -> datetime | None:
+        if self.watched_since is not None and self.now - self._observed_at > LONGEST_GAP:
+            self.watched_since = self.now
+        self._observed_at = self.now
+        return self.watched_since
 
     def observe(self, between: Callable[[], object] = lambda: None) -> Observation:
         """Return an observation. `between` runs after the cluster is read and before the nodes are polled."""
@@ -175,6 +188,7 @@ class History:
                 for pod in running
                 if pod.process is not None and (pod.process.alive or not self._reachable(pod))
             },
+            watched_since=self._updated_watch(),
             syncs=self.cluster.sync_reports(self.now),
             operator=OperatorView(pods=len(running), networks=2, unreached_since=self.cut_off_since),
         )

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
+
 from unit.simulation.ccf_model import Process, service_of
 from unit.simulation.history import History
 
@@ -26,3 +28,13 @@ def wait(history: History, rounds: int = 6) -> None:
     for _ in range(rounds):
         history.reconcile()
         history.pass_time(20)
+
+
+def run_for(history: History, seconds: float, pause: float = 20) -> None:
+    """Reconcile for this long. Time passes quickly while nothing changes, but never with a gap in the watch."""
+    end = history.now + timedelta(seconds=seconds)
+    while history.now < end:
+        before = history.status, history.cluster.outline()
+        history.reconcile()
+        is_idle = (history.status, history.cluster.outline()) == before
+        history.pass_time(pause if is_idle else 1)

@@ -504,7 +504,7 @@ class Ccf:
             commit=last_tx_id(committed) if committed else None,
             ready_app=service_of(committed) == key and status_of(committed) == OPEN,
             ready_gov=True,
-            removable=self._removable(process),
+            removable=self.removable(process),
             previous_identity=f"PEM {previous}" if previous else None,
             previous_identity_key=previous,
         )
@@ -533,7 +533,7 @@ class Ccf:
             elif other.registered and not other.log and (other.alive or other.row_in == service_of(process.log)):
                 yield NodeRow(other.node_id, "Pending", False, where)
 
-    def _removable(self, process: Process) -> frozenset[str]:
+    def removable(self, process: Process) -> frozenset[str]:
         """Return the nodes whose rows can be deleted, because their retirement is marked as committed.
 
         The primary marks a node immediately if a proposal removes it. The nodes of a lost service are marked at the

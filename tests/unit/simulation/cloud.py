@@ -14,7 +14,7 @@ from ccf_operator.domain.observation import ContainerView
 from ccf_operator.model import labels
 from unit.simulation.ccf_model import digest
 from unit.simulation.deferred_history import ScrubbedHistory, ScrubbedKubernetes
-from unit.simulation.kubernetes_model import STORAGE_CLASSES, Machine
+from unit.simulation.kubernetes_model import STORAGE_CLASSES
 from unit.simulation.scenarios import has_winner, names
 from unit.simulation.zones import ZonedHistory, ZonedKubernetes
 
@@ -59,12 +59,6 @@ class CloudKubernetes(ZonedKubernetes):
     def hosts(self, zone=None):
         """Return the names of the hosts whose VMs exist."""
         return [name for name in self.machines if name not in self.removed and zone in (None, self.zone(name))]
-
-    def add_host(self, zone):
-        name = f"m{len(self.machines)}"
-        self.machines[name] = Machine(name, f"uid-{name}")
-        self.labels[name] = {self.key: zone, labels.HOSTNAME: name}
-        return name
 
     def remove_host(self, name, *, unsynced=0):
         """Delete a VM and its Node. `declare_host_lost` deletes only the Node, and the VM keeps running."""

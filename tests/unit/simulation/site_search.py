@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import argparse
 import gc
-import re
 import time
 import traceback
 from collections import Counter
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import cache
 from random import Random
 
 from unit.simulation.events import Event, event_sequence
+from unit.simulation.shrinking import shrink
 from unit.simulation.site_events import EAST, WEST, apply_events
 from unit.simulation.site_invariants import ApprovedFork
 from unit.simulation.two_sites import TwoSites, following
@@ -111,21 +111,6 @@ def play(script: Script) -> tuple[TwoSites, Exception | None]:
     return sites, None
 
 
-def _kind(error: Exception | None) -> str:
-    return re.sub(r"\S*\d\S*", "_", repr(error).partition(":")[0])
-
-
-def shrink(script: Script) -> Script:
-    """Remove the events that a history does not need in order to fail in the same way."""
-    kind = _kind(play(script)[1])
-    for size in (8, 3, 1):
-        for first in reversed(range(0, len(script.events), size)):
-            shorter = replace(script, events=script.events[:first] + script.events[first + size :])
-            if _kind(play(shorter)[1]) == kind:
-                script = shorter
-    return script
-
-
 def replay(script: Script) -> bool:
     """Print a history with all changes of the statuses. Return whether it passes."""
     sites, error = play(script)
@@ -167,7 +152,7 @@ def main() -> int:
     if arguments.end is not None:
         return int(not search(range(arguments.first, arguments.end), is_truthful=not arguments.unfenced))
     script = script_of(arguments.first, is_truthful=not arguments.unfenced)
-    return int(not replay(shrink(script) if arguments.shrink else script))
+    return int(not replay(shrink(script, play) if arguments.shrink else script))
 
 
 if __name__ == "__main__":

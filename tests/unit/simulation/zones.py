@@ -12,7 +12,7 @@ from ccf_operator.domain.observation import HostView
 from ccf_operator.model import labels, names
 from ccf_operator.render.scheduling import scheduling_terms
 from unit.simulation.governed import GovernedHistory
-from unit.simulation.kubernetes_model import Kubernetes, Violation
+from unit.simulation.kubernetes_model import Kubernetes, Machine, Violation
 
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
@@ -42,6 +42,12 @@ class ZonedKubernetes(Kubernetes):
 
     def zone(self, machine):
         return self.labels[machine][self.key]
+
+    def add_host(self, zone):
+        name = f"m{len(self.machines)}"
+        self.machines[name] = Machine(name, f"uid-{name}")
+        self.labels[name] = {self.key: zone, labels.HOSTNAME: name}
+        return name
 
     def machine_views(self):
         return {name: replace(view, labels=self.labels[name]) for name, view in super().machine_views().items()}

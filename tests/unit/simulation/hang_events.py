@@ -1,0 +1,132 @@
+"""Random hangs and their ends. `pick` selects a node, and `how` a variant."""
+
+from __future__ import annotations
+
+from ccf_operator.api.node_status import StopReason
+from unit.simulation.cloud_events import apply_cloud_events
+from unit.simulation.events import Event
+from unit.simulation.hang_history import WAIT, HangHistory
+from unit.simulation.hang_invariants import participants
+from unit.simulation.power_events import UNSYNCED
+
+
+def _on_working_node(act):
+    """Prefer a node without a fault, so that faults add up."""
+
+    def happen(history, pick, how):
+        running = [pod for pod in history.processes() if pod.process.runs]
+        working = participants(history)
+        pods = [pod for pod in running if pod.process.node_id in working and how < 6] or running
+        if pods:
+            pod = pods[pick % len(pods)]
+            history.note(f"  on {pod.name} ({pod.machine})")
+            act(history, pod)
+
+    return happen
+
+
+def _set(fault):
+    return _on_working_node(lambda history, pod: setattr(pod.process, fault, True))
+
+
+def _cut_off(history, pod):
+    pod.process.side = 1 + max(process.side for process in history.ccf.processes.values())
+
+
+def _reject_entries(history, pod):
+    pod.process.rejects_entries = not pod.process.leads
+    history.write()
+
+
+def _isolate_host(history, pod):
+    """Its kubelet cannot stop the node, which therefore can return long after its removal."""
+    history.cluster.disconnect_host(pod.machine)
+    _cut_off(history, pod)
+
+
+def _cut_all_off(history, pick, how):
+    for pod in history.processes():
+        _cut_off(history, pod)
+
+
+def reconnect(process):
+    process.side = 0
+    process.drops_incoming = process.drops_outgoing = False
+
+
+def _end_hangs(history, pick, how):
+    """End the faults of all nodes, or of some if `how` is odd. Kubelets stay disconnected unless `how` is above 3."""
+    for number, pod in enumerate(history.cluster.pods_and_orphans()):
+        if pod.process is None or (how % 2 and (pick >> number) & 1):
+            continue
+        reconnect(pod.process)
+        pod.process.frozen = pod.process.rejects_entries = pod.process.mute = False
+        history.cluster.thaw_disk(pod.volume)
+        if how > 3:
+            history.cluster.machines[pod.machine].cut = False
+            history.cluster.power_on(pod.machine)
+
+
+def _run_until(has_happened):
+    """Run until a short-lived state, and up to two reconciles longer, so that the next event meets that state."""
+
+    def happen(history, pick, how):
+        for _ in range(14):
+            history.step()
+            if has_happened(history.status):
+                break
+            history.trust_and_remove()
+        for _ in range(how % 3):
+            history.reconcile()
+
+    return happen
+
+
+def _crash_operator(history, pick, how):
+    """The operator crashes in the middle of a later plan. Its remaining requests may arrive late."""
+    history.crashes_after = pick % 4
+    history.delays_pending_effects = how % 2 == 1
+
+
+SILENT = {
+    "hang": _set("frozen"),
+    "hang disk": _on_working_node(lambda history, pod: history.hang_disk(pod.name)),
+    "dead host": _on_working_node(lambda history, pod: history.cluster.power_off(pod.machine, unsynced=UNSYNCED)),
+    "isolate host": _on_working_node(_isolate_host),
+}
+HANGS = {
+    **SILENT,
+    "cut off": _on_working_node(_cut_off),
+    "drop incoming": _set("drops_incoming"),
+    "drop outgoing": _set("drops_outgoing"),
+    "reject entries": _on_working_node(_reject_entries),
+}
+_HARMLESS = {
+    "end hangs": _end_hangs,
+    "run": lambda history, pick, how: history.run(WAIT * (how + 1) / 3),
+    "until joiner": _run_until(lambda status: any(record.joined_at is None for record in status.live_nodes())),
+    "until removal": _run_until(lambda status: any(record.stop is StopReason.RETIRED for record in status.nodes)),
+    "until attempt": _run_until(lambda status: status.attempt is not None),
+    "crash operator": _crash_operator,
+}
+_HANDLERS = {
+    **HANGS,
+    **_HARMLESS,
+    "exit": _on_working_node(lambda history, pod: history.kill(pod.name)),
+    "hide": _set("mute"),
+    "cut all off": _cut_all_off,
+}
+_NO_FAULTS = frozenset({*_HARMLESS, "write", "pass", "passes", "trust", "accept", "conflicts"})
+
+
+def apply_hang_events(history: HangHistory, sequence: list[Event]) -> None:
+    """Apply events of this module and all others in order, and check the invariants after each."""
+    for event in sequence:
+        history.note(repr(event))
+        if event.kind not in _NO_FAULTS:
+            history.invariants.record_fault()
+        if event.kind in _HANDLERS:
+            _HANDLERS[event.kind](history, event.pick, event.how)
+            history.check()
+        else:
+            apply_cloud_events(history, [event])

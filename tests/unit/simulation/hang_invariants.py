@@ -1,0 +1,174 @@
+"""Checks timed fencing and the removal of nodes that still run, against the processes and ledgers of the model."""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+from ccf_operator.api.attempt_status import AttemptPhase
+from ccf_operator.api.node_status import StopReason
+from ccf_operator.model import labels
+from unit.simulation.ccf_model import OPEN, Process, last_tx_id, majority_of, service_of, status_of
+from unit.simulation.invariants import Invariants
+from unit.simulation.kubernetes_model import Violation
+
+SERVICE_LABELS = frozenset({labels.TRAFFIC, labels.GOVERNANCE, labels.PRIMARY})
+
+
+def participants(history) -> set[str]:
+    """Return the IDs of the primary and of the nodes that acknowledge its entries, however slowly."""
+    leader = history.leader()
+    if leader is None:
+        return set()
+    following = (node for node in history.ccf.group(leader) if node.primary == leader.node_id)
+    return {node.node_id for node in following if node is leader or not node.rejects_entries}
+
+
+def commits(history, without: frozenset[str] = frozenset()) -> bool:
+    """Return whether the service would commit a write, even without the nodes with these IDs."""
+    leader = history.leader()
+    return leader is not None and _is_quorum(leader, participants(history) - without)
+
+
+def _is_quorum(process: Process, voters: set[str]) -> bool:
+    return all(majority_of(nodes, voters) for _, nodes in process.active())
+
+
+class HangInvariants(Invariants):
+    """Adds the checks that need a history in which the status is never lost or edited."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._could_commit_at: datetime | None = None
+        self._removed: set[str] = set()
+        """The IDs of the nodes that CCF has listed as removable."""
+        self._undisturbed_attempt: int | None = None
+        """The attempt that fenced on a timer, unless a fault has happened since."""
+
+    def record_fault(self) -> None:
+        self._undisturbed_attempt = None
+
+    def check(self, history) -> None:
+        super().check(history)
+        if commits(history):
+            self._could_commit_at = history.now
+        self._record_removals(history)
+        self._volume_has_one_writer(history)
+
+    def check_written(self, history) -> None:
+        self._record_removals(history)
+        if self._begins_timed_fencing(history):
+            self._committing_service_is_not_fenced(history)
+        self._timed_fencing_needs_no_approval(history)
+        self._running_nodes_keep_their_records(history)
+        self._removed_nodes_do_not_serve(history)
+        super().check_written(history)
+
+    # Timed fencing
+
+    def _begins_timed_fencing(self, history) -> bool:
+        """Return whether this status fences a voter, although the nodes that may be running form a quorum."""
+        status = history.status
+        fenced = {
+            record.node_id
+            for record in status.live_nodes()
+            if record.stop is StopReason.FENCED and self._nodes[record.name].stop is None
+        }
+        if not fenced or status.attempt is None or status.attempt.start is not None:
+            return False
+        nodes = [node for node in history.ccf.processes.values() if service_of(node.log) == status.service.public_key]
+        newest = max(nodes, key=lambda node: (node.alive, last_tx_id(node.log)))
+        voters = {record.node_id for record in status.live_nodes()}
+        return bool(fenced & newest.nodes()) and _is_quorum(newest, voters)
+
+    def _committing_service_is_not_fenced(self, history) -> None:
+        history.counts["timed fencing"] += 1
+        wait = history.spec.recovery.fence_stuck_quorum_after
+        if not wait:
+            raise Violation("a service is fenced on a timer that is not set")
+        if history.now - self._could_commit_at < wait:
+            raise Violation(f"a service is fenced before its wait has passed: it committed at {self._could_commit_at}")
+        pods = (history.cluster.pods.get(record.name) for record in history.status.live_nodes())
+        if all(pod is not None and history.responds_to_operator(pod) for pod in pods):
+            raise Violation("a service is fenced on a timer although every running node responds")
+        if not _has_hidden_fault(history):
+            self._undisturbed_attempt = history.status.attempt.number
+
+    def _timed_fencing_needs_no_approval(self, history) -> None:
+        """Without an approval, the check of rule 8 allows no loss."""
+        attempt = history.status.attempt
+        if attempt is None or attempt.number != self._undisturbed_attempt:
+            return
+        if attempt.phase is AttemptPhase.AWAITING_APPROVAL or attempt.approval is not None:
+            raise Violation(f"a timed fencing needs an approval: {attempt.possible_loss}")
+        if attempt.winner is not None:
+            history.counts["timed fencing, then a winner without a further fault"] += 1
+
+    # Removal is not termination
+
+    def _record_removals(self, history) -> None:
+        leader = history.leader()
+        if leader is None or status_of(leader.log) != OPEN:
+            return
+        removed = history.ccf.removable(leader) - self._removed
+        self._removed |= removed
+        for pod in history.cluster.pods.values():
+            if pod.process is not None and pod.process.node_id in removed and _has_missed_its_removal(pod, leader):
+                is_requested = pod.name in history.spec.rollout.replace
+                history.counts[f"unresponsive node removed {'on' if is_requested else 'without a'} request"] += 1
+
+    def _volume_has_one_writer(self, history) -> None:
+        """A losing candidate is an exception. A joiner can start in another generation while it terminates."""
+        running = (pod for pod in history.cluster.pods_and_orphans() if pod.process and pod.process.alive)
+        writers = {}
+        for pod in running:
+            first = writers.setdefault(pod.volume, pod)
+            if first is not pod and status_of(first.process.log) == OPEN:
+                raise Violation(f"{pod.name} and {first.name} both write to {pod.volume}")
+
+    def _running_nodes_keep_their_records(self, history) -> None:
+        """The checks of rule 2 reject a false termination, and the release of a running pod."""
+        status = history.status
+        for pod in history.processes():
+            if pod.name in self._said_gone or pod.name not in self._nodes:
+                continue
+            if status.node(pod.name) is None:
+                raise Violation(f"the record of {pod.name} is dropped while it runs")
+            is_reused = any(record.name not in self._nodes for record in status.nodes_on_volume(pod.volume))
+            if is_reused and status_of(pod.process.log) == OPEN:
+                raise Violation(f"{pod.volume} is given to a new node while {pod.name} runs")
+            if status.surplus_claims is not None and pod.volume in status.surplus_claims.names:
+                raise Violation(f"{pod.volume} is reported as surplus while {pod.name} runs")
+
+    def _removed_nodes_do_not_serve(self, history) -> None:
+        for pod in history.processes():
+            record = history.status.node(pod.name)
+            if record is None or record.stop is not StopReason.RETIRED:
+                continue
+            if record.node_id not in self._removed:
+                raise Violation(f"{pod.name} is stopped as retired before CCF lists it as removable")
+            if record.serving:
+                raise Violation(f"{pod.name} gets clients after its removal")
+            if history.status.attempt is not None:
+                history.counts["removed node still runs during a recovery"] += 1
+                if pod.process.runs:
+                    history.counts["removed node is back during a recovery"] += 1
+
+    def check_labels(self, history) -> None:
+        """Check the Services after a reconcile whose effects were all applied."""
+        for pod in history.processes():
+            record = history.status.node(pod.name)
+            if record is not None and record.stop is StopReason.RETIRED and SERVICE_LABELS & pod.labels.keys():
+                raise Violation(f"a Service selects {pod.name} after its removal")
+
+
+def _has_missed_its_removal(pod, leader: Process) -> bool:
+    process = pod.process
+    is_of_service = service_of(process.log) == service_of(leader.log)
+    return pod.seen.running and is_of_service and (process.node_id in process.nodes() or process.drops_outgoing)
+
+
+def _has_hidden_fault(history) -> bool:
+    """Return whether a fault that the operator cannot see yet will keep a candidate from starting."""
+    cluster = history.cluster
+    used = {pod.volume for pod in history.processes()}
+    return bool(cluster.sticks) or any(claim.hangs and name not in used for name, claim in cluster.claims.items())

@@ -1,0 +1,135 @@
+"""Runs random histories with hangs. A seed determines a history, so that processes can share a range of seeds."""
+
+from __future__ import annotations
+
+import argparse
+import gc
+import time
+import traceback
+from collections import Counter
+from dataclasses import dataclass
+from random import Random
+
+from unit.simulation.events import Event
+from unit.simulation.hang_administrator import finish
+from unit.simulation.hang_events import HANGS, SILENT, apply_hang_events
+from unit.simulation.hang_history import HangHistory, Setup, network
+from unit.simulation.shrinking import shrink
+
+_THEMES = (
+    tuple(HANGS),
+    ("end hangs",),
+    ("kill", "delete", "exit", "torn pass"),
+    ("power", "power cut", "reboot"),
+    ("partition", "cut all off", "cut", "slow", "lag"),
+    ("operator cut off", "hide", "late answers"),
+    ("crash operator", "time", "conflicts", "refuse"),
+    ("new image", "replace", "pause", "evict", "drain", "cordon"),
+)
+"""A history draws its other faults from two of these, which makes it likely that related faults meet."""
+_CLOUD = ("replace host", "reclaim host", "zone failure", "capacity", "day", "delete surplus")
+
+
+@dataclass(frozen=True)
+class Script:
+    setup: Setup
+    events: list[Event]
+    patience: int = 6
+    """How many reconciles without a change the administrator waits for. With 6, the timers expire first."""
+
+
+def _random_setup(random: Random) -> Setup:
+    return Setup(
+        nodes=random.choice((3, 3, 3, 5)),
+        operator_member=random.random() < 0.7,
+        spare_hosts=random.choice((0, 1, 1)),
+        cloud=random.random() < 0.3,
+        durability=random.choice(("Synchronous", "Periodic")),
+        agents=random.random() < 0.7,
+        standing_approval=random.random() < 0.4,
+        replaces=random.random() < 0.9,
+        fences=random.random() < 0.9,
+    )
+
+
+def _random_plot(random: Random, nodes: int) -> list[tuple[str, ...]]:
+    """Return the kinds of each event of a story that starts a timer. Independent events would rarely do so."""
+    hang, silence, crash, write = tuple(HANGS), tuple(SILENT), ("exit",), ("write",)
+    minority = nodes // 2
+    ending = ("end hangs", "end hangs", "exit", "write", random.choice(hang))
+    replacement = [hang, write, ("run", "until joiner", "until removal"), ending]
+    stuck = [write, *random.sample([silence, *[crash] * minority], minority + 1), ("run", "until attempt"), ending]
+    no_majority = [*[hang] * minority, write, (*hang, "exit"), ("run",), ending]
+    hidden_majority = [("cut off", "drop incoming", "exit"), *[("hide",)] * random.randint(1, nodes - 1), ("run",)]
+    late_return = [silence, ("until removal",), *[crash] * minority, ("exit", "hang"), ("until attempt",), ending]
+    return random.choices((replacement, stuck, no_majority, hidden_majority, late_return), (6, 6, 3, 2, 3))[0]
+
+
+def script_of(seed: int) -> Script:
+    random = Random(seed)
+    setup = _random_setup(random)
+    themes = random.sample(_THEMES, 2) + [_CLOUD] * setup.cloud
+    plot = _random_plot(random, setup.nodes)
+    for _ in range(random.randrange(4)):
+        position = random.randint(0, len(plot))
+        plot[position:position] = [random.choice(themes), ("pass", "write", "passes", "trust")]
+    events = [Event(random.choice(kinds), random.randrange(32), random.randrange(8)) for kinds in plot]
+    return Script(setup, events, patience=random.choice((2, 6, 6)))
+
+
+def play(script: Script) -> tuple[HangHistory, Exception | None]:
+    """Return the network after a history, and its failure if it has one."""
+    history = network(script.setup)
+    try:
+        apply_hang_events(history, script.events)
+        finish(history, script.patience)
+    except Exception as error:
+        return history, error
+    return history, None
+
+
+def replay(script: Script) -> bool:
+    """Print a history with all changes of the status message. Return whether it passes."""
+    history, error = play(script)
+    print(*history.trace, script, sep="\n")
+    if error is not None:
+        print(f"The status advises: {history.status.next_step}")
+        print(*traceback.format_exception(error, limit=-1), sep="")
+    return error is None
+
+
+def search(seeds: range) -> bool:
+    """Print each seed that fails, and in how many histories each thing happened. Return whether all pass."""
+    counts = Counter[str]()
+    failures = 0
+    reconciles = 0
+    for seed in seeds:
+        history, error = play(script_of(seed))
+        reconciles += history.counts.pop("reconcile", 0)
+        counts.update(history.counts.keys())
+        if error is not None:
+            failures += 1
+            print(f"seed {seed}: {error!r}", flush=True)
+    for what, count in sorted(counts.items()):
+        print(f"{count:6} {what}")
+    print(f"{reconciles} reconciles took {time.process_time():.0f} seconds of CPU time.")
+    print(f"{failures} of {len(seeds)} histories failed.")
+    return not failures
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("first", type=int, help="the first seed, or the only seed, whose history is then printed")
+    parser.add_argument("end", type=int, nargs="?", help="the seed after the last one")
+    parser.add_argument("--shrink", action="store_true", help="shorten the history of a single seed that fails")
+    arguments = parser.parse_args()
+    gc.freeze()
+    gc.set_threshold(20_000)
+    if arguments.end is not None:
+        return int(not search(range(arguments.first, arguments.end)))
+    script = script_of(arguments.first)
+    return int(not replay(shrink(script, play) if arguments.shrink else script))
+
+
+if __name__ == "__main__":
+    raise SystemExit(main())

@@ -242,6 +242,11 @@ class NetworkStatus(StatusModel):
         default="", description="Label selector for the network's pods. The scale subresource uses this field."
     )
     recoveries: int = Field(default=0, description="Number of disaster recoveries that this network has completed.")
+    failed_nodes_removed: int | None = Field(
+        default=None,
+        description="Number of nodes that were removed from the service because they had terminated or were "
+        "unhealthy. Drains and recoveries do not count. Absent until the first such removal.",
+    )
     ccf: CCFStatus | None = Field(
         default=None, description="The CCF release that the network runs. Absent while the version is unknown."
     )

@@ -28,6 +28,7 @@ from ccf_operator.domain.quorum.service import (
 )
 from ccf_operator.domain.quorum.stuck_quorum import updated_stuck_quorum
 from ccf_operator.domain.quorum.verdict import judge_quorum, judge_service_loss, verdict_events
+from ccf_operator.domain.rollout.failure_count import updated_failure_count
 from ccf_operator.domain.steps import corrections
 from ccf_operator.domain.steps.joiners import update_joined, update_unknown_joiner
 
@@ -44,7 +45,9 @@ def update_service(draft: Draft, service: ServiceView) -> None:
     if status.service.opened_at is not None and not was_open:
         draft.add(Event(EventReason.SERVICE_OPENED, "The members have opened the service."))
     corrections.correct_configuration(draft, service)
-    status.configuration = updated_configuration(status.configuration, service, draft.now)
+    previous = status.configuration
+    status.configuration = updated_configuration(previous, service, draft.now)
+    status.failed_nodes_removed = updated_failure_count(draft, previous)
 
 
 def judge_quorum_loss(draft: Draft, service: ServiceView) -> QuorumLoss:

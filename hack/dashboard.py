@@ -105,6 +105,10 @@ def _networks() -> Iterable[stat.Panel | timeseries.Panel | statetimeline.Panel]
             f"ccf_network_nodes_wanted{{{SELECTOR}}}": f"{NETWORK} wanted",
         },
     )
+    outage = f"max by (namespace, network) (ccf_network_outage{{{SELECTOR}}})"
+    yield _panel(timeseries.Panel().min(0).max(1).decimals(0), "Outage", {outage: NETWORK})
+    failed = f"max by (namespace, network) (ccf_network_failed_nodes_removed{{{SELECTOR}}})"
+    yield _panel(timeseries.Panel().min(0).decimals(0), "Failed nodes removed", {failed: NETWORK})
     committed = f"clamp_min(deriv(ccf_network_committed_seqno{{{SELECTOR}}}[10m]), 0)"
     yield _panel(timeseries.Panel().unit("ops").min(0), "Transactions committed", {committed: NETWORK})
     lag = f"ccf_network_commit_lag{{{SELECTOR}}}"

@@ -129,6 +129,87 @@ groups:
         annotations:
           summary: "Network {{ $labels.namespace }}/{{ $labels.network }} of a drill has existed for a day. To delete it, run: kubectl ccf drill --clean-up -n {{ $labels.namespace }}"
           runbook_url: docs/runbooks/drill-left-behind.md
+  # Only a network that should serve clients has ccf_network_outage, so these rules use it to exclude the others.
+  # They drop the labels of the operator's pod and look back two minutes, so that they survive a change of leader.
+  - name: ccf-availability
+    rules:
+      - alert: CCFNetworkDown
+        # The network is down now, was down five minutes ago, and was down for most of the time in between. Unlike
+        # `for: 5m`, this does not start again after a gap in the metrics, or if a recovered service soon fails again.
+        expr: >-
+          max_over_time((
+          max by (namespace, network) (ccf_network_outage{network!~"ccf-drill-[0-9a-f]{8}"}) == 1
+          and last_over_time((max by (namespace, network) (ccf_network_outage))[15m:15s] offset 5m) == 1
+          and avg_over_time((max by (namespace, network) (ccf_network_outage))[5m:15s]) > 0.7
+          )[2m:15s])
+        labels: {severity: critical}
+        annotations:
+          summary: Network {{ $labels.namespace }}/{{ $labels.network }} has been down for five minutes, or the operator cannot reach it. See its Ready condition.
+          runbook_url: docs/runbooks/network-down.md
+      - alert: CCFNodeMissing
+        expr: max by (namespace, network) (max_over_time(ccf_network_nodes_missing{network!~"ccf-drill-[0-9a-f]{8}"}[2m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Network {{ $labels.namespace }}/{{ $labels.network }} has had fewer working nodes than its spec requests for 15 minutes.
+          runbook_url: docs/runbooks/network-unstable.md
+      - alert: CCFAdministratorAwaited
+        # CCFNetworkBlocked takes precedence.
+        expr: >-
+          max by (namespace, network) (max_over_time(ccf_network_required_action{actor="Person"}[2m])) == 1
+          and on (namespace, network) last_over_time(ccf_network_outage{network!~"ccf-drill-[0-9a-f]{8}"}[2m])
+          unless on (namespace, network) ccf_network_phase{phase="Blocked"} == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Network {{ $labels.namespace }}/{{ $labels.network }} has been waiting for an administrator for 15 minutes. See its status.nextStep.
+          runbook_url: docs/runbooks/network-unstable.md
+      - alert: CCFFrequentElections
+        # One election can skip several views. Each new node excuses one election, because it may replace the primary.
+        expr: >-
+          changes((max by (namespace, network) (ccf_network_committed_view))[15m:15s])
+          - (max by (namespace, network) (max_over_time(ccf_network_nodes_planned[15m]))
+          - min by (namespace, network) (min_over_time(ccf_network_nodes_planned[15m]))) >= 4
+          and on (namespace, network) last_over_time(ccf_network_outage{network!~"ccf-drill-[0-9a-f]{8}"}[2m])
+        labels: {severity: warning}
+        annotations:
+          summary: Network {{ $labels.namespace }}/{{ $labels.network }} has had at least four unexpected elections in 15 minutes.
+          runbook_url: docs/runbooks/network-unstable.md
+      - alert: CCFFrequentReplacements
+        expr: >-
+          min by (namespace, network) (last_over_time(ccf_network_failed_nodes_removed[2m]))
+          - min by (namespace, network) (min_over_time(ccf_network_failed_nodes_removed[6h])) >= 3
+          and on (namespace, network) last_over_time(ccf_network_outage{network!~"ccf-drill-[0-9a-f]{8}"}[2m])
+        labels: {severity: warning}
+        annotations:
+          summary: At least three nodes of network {{ $labels.namespace }}/{{ $labels.network }} have failed in six hours.
+          runbook_url: docs/runbooks/network-unstable.md
+      - alert: CCFFrequentRecoveries
+        # A restored or promoted network inherits its ledger's count, so the samples from before that are ignored.
+        expr: >-
+          min by (namespace, network) (last_over_time(ccf_network_recoveries[2m]))
+          - min_over_time((min by (namespace, network) (ccf_network_recoveries and ccf_network_outage))[6h:1m]) >= 2
+          and on (namespace, network) last_over_time(ccf_network_outage{network!~"ccf-drill-[0-9a-f]{8}"}[2m])
+        labels: {severity: warning}
+        annotations:
+          summary: Network {{ $labels.namespace }}/{{ $labels.network }} has been recovered at least twice in six hours.
+          runbook_url: docs/runbooks/network-unstable.md
+      - alert: CCFMemoryFilling
+        # Unlike the working set, the RSS excludes the ledger's page cache, which the kernel can reclaim.
+        # kube-prometheus-stack drops the kubelet's metric for the limit, but it includes kube-state-metrics.
+        # A node's pod is named <network>-<UID prefix>-<counter>.
+        expr: >-
+          max by (namespace, network) (label_replace(
+          max by (namespace, pod) (container_memory_rss{container="ccf"})
+          / max by (namespace, pod) (container_spec_memory_limit_bytes{container="ccf"} > 0
+          or kube_pod_container_resource_limits{container="ccf", resource="memory"} > 0),
+          "network", "$1", "pod", "(.+)-[^-]+-[0-9]+")) > 0.8
+          and on (namespace, network) last_over_time(ccf_network_outage{network!~"ccf-drill-[0-9a-f]{8}"}[2m])
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A node of network {{ $labels.namespace }}/{{ $labels.network }} uses more than 80% of its memory limit. All nodes hold the same state, so they can run out of memory together.
+          runbook_url: docs/runbooks/network-unstable.md
   - name: ccf-operator
     rules:
       - alert: CCFOperatorAbsent

@@ -21,6 +21,7 @@ import pytest_asyncio
 import yaml
 
 from ccf_operator.kube.gateway import Gateway
+from debian import unpacked
 from integration.control_plane import ControlPlane, Program, controlled, running
 from integration.operator_member import SECRET, Grant, secret_of
 from integration.world.world import World, running_world
@@ -258,3 +259,9 @@ async def governed(world: World, grant: Grant) -> World:
     path = f"/api/v1/namespaces/{world.namespace}/secrets"
     await world.api.ask("POST", path, secret_of(world.consortium.operator))
     return world
+
+
+@pytest.fixture(scope="session")
+def prometheus_programs(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The directory with `prometheus`, `promtool` and `prometheus-alertmanager`."""
+    return unpacked(tmp_path_factory.mktemp("prometheus"), "prometheus", "prometheus-alertmanager") / "usr" / "bin"

@@ -15,7 +15,6 @@ from pathlib import Path
 from typing import Any
 
 import httpx
-import pytest
 import yaml
 from aiohttp import web
 
@@ -30,7 +29,6 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation.conditions import CONDITIONS, ConditionType
 from ccf_operator.domain.presentation.measurements import measure
 from ccf_operator.kube.gateway import Gateway
-from debian import unpacked
 from integration.agent_chart import render
 from integration.conftest import CHART
 from integration.manifests import minimal
@@ -69,6 +67,11 @@ CAUSES = {
 }
 """A series and its value in each minute, for alerts that no recovery triggers. Faults last from minute 10 to 100."""
 DRILL = "ccf-drill-0123abcd"
+METRICS_OF_KUBERNETES = {
+    "container_memory_rss",
+    "container_spec_memory_limit_bytes",
+    "kube_pod_container_resource_limits",
+}
 PANELS_OF_A_RECOVERY = {"Step", "Time waiting for members", "Candidates"}
 PANELS_OF_THE_OPERATOR = {
     "Leader",
@@ -77,12 +80,6 @@ PANELS_OF_THE_OPERATOR = {
     "Requests to the API server",
     "Node polls",
 }
-
-
-@pytest.fixture(scope="module")
-def programs(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The directory with `prometheus`, `promtool` and `prometheus-alertmanager`."""
-    return unpacked(tmp_path_factory.mktemp("prometheus"), "prometheus", "prometheus-alertmanager") / "usr" / "bin"
 
 
 def measure_backups(metrics):
@@ -117,6 +114,8 @@ def test_alerts_name_only_metrics_labels_and_values_that_the_operator_exports() 
         assert selectors, rule["alert"]
         known = {"namespace", "pod"}  # Prometheus adds these labels of the scrape target
         for metric, matchers in selectors:
+            if metric in METRICS_OF_KUBERNETES:
+                continue
             wanted = {(name, json.loads(value)) for name, value in re.findall(r"([^=, ]+)=([^,]+)", matchers)}
             found = [one for one in exported if one.name == metric and wanted <= one.labels.items()]
             assert found, f"{rule['alert']}: there is no {metric}{{{matchers}}}"
@@ -159,7 +158,7 @@ def firing(minute: int, *alerts: str) -> dict[str, Any]:
     return {"expr": expression, "eval_time": f"{minute}m", "exp_samples": samples}
 
 
-def test_alerts_fire_and_resolve_during_a_recovery_and_other_faults(programs: Path, tmp_path: Path) -> None:
+def test_alerts_fire_and_resolve_during_a_recovery_and_other_faults(prometheus_programs: Path, tmp_path: Path) -> None:
     recording = Recording()
     healthy = recording.advance(30)
     scenarios.kill(recording.history)
@@ -177,7 +176,7 @@ def test_alerts_fire_and_resolve_during_a_recovery_and_other_faults(programs: Pa
             "promql_expr_test": [
                 firing(healthy),
                 firing(lost, "CCFQuorumLost"),
-                firing(waiting, "CCFQuorumLost", "CCFMembersAwaited"),
+                firing(waiting, "CCFQuorumLost", "CCFNetworkDown", "CCFMembersAwaited"),
                 firing(again),
             ],
         },
@@ -220,7 +219,7 @@ def test_alerts_fire_and_resolve_during_a_recovery_and_other_faults(programs: Pa
             for expected, alerts in ((1, ["CCFPlacementAtRisk"]), (0, []))
         ),
     ]
-    check_alerts(programs, tmp_path, cases)
+    check_alerts(prometheus_programs, tmp_path, cases)
 
 
 def network_case(series, *expected, network="bank", minutes=70):
@@ -233,7 +232,7 @@ def network_case(series, *expected, network="bank", minutes=70):
     return {"interval": "1m", "input_series": inputs, "promql_expr_test": list(expected)}
 
 
-def test_each_cause_of_an_unrecoverable_network_has_one_alert_and_a_runbook(programs, tmp_path):
+def test_each_cause_of_an_unrecoverable_network_has_one_alert_and_a_runbook(prometheus_programs, tmp_path):
     [meaning] = [meaning for meaning in CONDITIONS if meaning.type is ConditionType.RECOVERABLE]
     reasons = set(re.findall(r"`(\w+)`", meaning.reasons)) - {"VolumesPresent", "VolumesDieWithClaims"}
     rows = re.findall(r"(?m)^\| (.+) \| `(CCF\w+)`", (ROOT / "docs/operate/monitor.md").read_text())
@@ -258,17 +257,17 @@ def test_each_cause_of_an_unrecoverable_network_has_one_alert_and_a_runbook(prog
             for nodes, expected in ((3, "CCFNoLossTolerated"), (1, alert)):
                 no_margin = {"ccf_network_tolerated_volume_losses{}": 0, "ccf_network_nodes_wanted{}": nodes}
                 cases.append(network_case(cause | no_margin, firing(10), firing(70, expected)))
-    check_alerts(programs, tmp_path, cases, every="10m")
+    check_alerts(prometheus_programs, tmp_path, cases, every="10m")
 
 
-def test_only_a_drill_network_is_reported_after_a_day_even_if_the_operator_restarted(programs, tmp_path):
+def test_only_a_drill_network_is_reported_after_a_day_even_if_the_operator_restarted(prometheus_programs, tmp_path):
     series = {"ccf_network_nodes_wanted{}": 3, 'ccf_network_quorum{verdict="Lost"}': 1}
     drill = network_case(
         series, firing(1439), firing(1445, "CCFDrillLeftBehind"), firing(1460), network=DRILL, minutes=1460
     )
     drill["input_series"][0]["values"] = "3x700 stale _x20 3x728 stale"
     similar = network_case(series, firing(1445, "CCFQuorumLost"), network=f"{DRILL}0", minutes=1445)
-    check_alerts(programs, tmp_path, [drill, similar], every="5m")
+    check_alerts(prometheus_programs, tmp_path, [drill, similar], every="5m")
 
 
 def with_drill(case):
@@ -278,11 +277,11 @@ def with_drill(case):
     return case | {"input_series": [*inputs, *copies]}
 
 
-def check_alerts(programs, tmp_path, cases, rules=ALERTS, every="1m"):
+def check_alerts(prometheus_programs, tmp_path, cases, rules=ALERTS, every="1m"):
     test = {"rule_files": [str(rules)], "evaluation_interval": every, "tests": [with_drill(case) for case in cases]}
     (tmp_path / "alerts.yaml").write_text(yaml.safe_dump(test))
     done = subprocess.run(
-        [programs / "promtool", "test", "rules", tmp_path / "alerts.yaml"], capture_output=True, text=True
+        [prometheus_programs / "promtool", "test", "rules", tmp_path / "alerts.yaml"], capture_output=True, text=True
     )
     assert done.returncode == 0, done.stdout + done.stderr
 
@@ -306,7 +305,7 @@ def schedule_case(backups, expected, **spec):
     }
 
 
-def test_alerts_fire_for_failing_and_overdue_backups(programs, tmp_path):
+def test_alerts_fire_for_failing_and_overdue_backups(prometheus_programs, tmp_path):
     failing, overdue = "CCFBackupFailing", "CCFBackupOverdue"
     unverified = [backup(at, verdict="NotRead", verify="None") for at in (12, 13, 14)]
     cases = [
@@ -319,10 +318,10 @@ def test_alerts_fire_for_failing_and_overdue_backups(programs, tmp_path):
         schedule_case([], {12: [failing], 16: [failing]}, schedule="0 25 * * *"),
         schedule_case([], {12: [failing]}, network_exists=False),
     ]
-    check_alerts(programs, tmp_path, cases, every="5m")
+    check_alerts(prometheus_programs, tmp_path, cases, every="5m")
 
 
-def test_alerts_fire_and_resolve_for_a_lagging_and_failing_archive(programs, tmp_path):
+def test_alerts_fire_and_resolve_for_a_lagging_and_failing_archive(prometheus_programs, tmp_path):
     lagging, failing = "CCFArchiveLagging", "CCFArchiveFailing"
     series = {"ccf_archive_lag_seconds": "0+60x20 2x5", "ccf_archive_failing": "1x20 0x5"}
     inputs = [{"series": f'{name}{{{BANK},archive="bank"}}', "values": values} for name, values in series.items()]
@@ -331,7 +330,7 @@ def test_alerts_fire_and_resolve_for_a_lagging_and_failing_archive(programs, tmp
         "input_series": [*inputs, {"series": LEADS, "values": "1x26"}],
         "promql_expr_test": [firing(2), firing(5, lagging), firing(16, lagging, failing), firing(22)],
     }
-    check_alerts(programs, tmp_path, [case])
+    check_alerts(prometheus_programs, tmp_path, [case])
 
 
 def agent_case(labels, changes, *expected):
@@ -346,7 +345,7 @@ def agent_case(labels, changes, *expected):
     return {"interval": "1m", "input_series": inputs, "promql_expr_test": list(expected)}
 
 
-def test_member_agent_alerts_fire_and_resolve_only_for_their_own_release(programs, helm, tmp_path):
+def test_member_agent_alerts_fire_and_resolve_only_for_their_own_release(prometheus_programs, helm, tmp_path):
     objects = render(helm, {"metrics.prometheusRule.enabled": True})
     rules = tmp_path / "rules.yaml"
     rules.write_text(yaml.safe_dump(objects["PrometheusRule"]["spec"]))
@@ -368,7 +367,7 @@ def test_member_agent_alerts_fire_and_resolve_only_for_their_own_release(program
     failing = {series: values for _, series, values in causes[:3]}
     for other in (f'job="{job}",namespace="other"', 'job="other",namespace="members"'):
         cases.append(agent_case(other, failing, firing(35, "CCFAgentDown")))
-    check_alerts(programs, tmp_path, cases, rules)
+    check_alerts(prometheus_programs, tmp_path, cases, rules)
 
 
 def consortium_case(agents, *alerts):
@@ -386,7 +385,7 @@ def consortium_case(agents, *alerts):
     return {"interval": "1m", "input_series": inputs, "promql_expr_test": [firing(10), firing(30, *alerts)]}
 
 
-def test_optional_alert_counts_each_ready_member_once_against_the_threshold(programs, helm, tmp_path):
+def test_optional_alert_counts_each_ready_member_once_against_the_threshold(prometheus_programs, helm, tmp_path):
     values = {"metrics.prometheusRule.enabled": True, "metrics.prometheusRule.consortiumSelector": 'consortium="bank"'}
     _, group = render(helm, values)["PrometheusRule"]["spec"]["groups"]
     rules = tmp_path / "rules.yaml"
@@ -399,7 +398,7 @@ def test_optional_alert_counts_each_ready_member_once_against_the_threshold(prog
         consortium_case(["alice", "alice"], too_few),
         *(consortium_case(["alice", f"bob {fault}"], too_few) for fault in ("unready", "down", "stale", "elsewhere")),
     ]
-    check_alerts(programs, tmp_path, cases, rules)
+    check_alerts(prometheus_programs, tmp_path, cases, rules)
 
 
 def alerts_without_delay() -> dict[str, Any]:
@@ -530,7 +529,9 @@ async def panels_with_numbers(client: httpx.AsyncClient) -> set[str]:
     return {title for title, queries in dashboard_queries().items() if all([await gives_one(it) for it in queries])}
 
 
-async def test_scraped_recovery_triggers_notifications_and_fills_the_dashboard(programs: Path, tmp_path: Path) -> None:
+async def test_scraped_recovery_triggers_notifications_and_fills_the_dashboard(
+    prometheus_programs: Path, tmp_path: Path
+) -> None:
     history, metrics, port, targets = scenarios.opened(), Metrics(), free_port(), tmp_path / "targets.json"
     targets.write_text(json.dumps([{"targets": [f"127.0.0.1:{port}"]}]))
     notified: dict[str, str] = {}
@@ -541,8 +542,8 @@ async def test_scraped_recovery_triggers_notifications_and_fills_the_dashboard(p
     ):
         with (
             metrics.leading(),
-            alertmanager(programs / "prometheus-alertmanager", tmp_path, receiver) as sending,
-            prometheus(programs / "prometheus", tmp_path, targets, sending) as address,
+            alertmanager(prometheus_programs / "prometheus-alertmanager", tmp_path, receiver) as sending,
+            prometheus(prometheus_programs / "prometheus", tmp_path, targets, sending) as address,
         ):
             async with httpx.AsyncClient(base_url=address) as client:
 
@@ -578,7 +579,7 @@ async def test_scraped_recovery_triggers_notifications_and_fills_the_dashboard(p
 
 
 async def test_prometheus_scrapes_the_operator_and_evaluates_the_alerts_and_dashboard_queries(
-    programs: Path,
+    prometheus_programs: Path,
     operator_kubeconfig: Path,
     gateway: Gateway,
     namespace: str,
@@ -589,7 +590,7 @@ async def test_prometheus_scrapes_the_operator_and_evaluates_the_alerts_and_dash
     create_network(minimal())
     targets = tmp_path / "targets.json"
     targets.write_text("[]")
-    with prometheus(programs / "prometheus", tmp_path, targets) as address:
+    with prometheus(prometheus_programs / "prometheus", tmp_path, targets) as address:
         async with httpx.AsyncClient(base_url=address) as client:
             asked = partial(result, client)
 

@@ -19,6 +19,7 @@ from ccf_operator.domain.archive.standby import followed_volumes
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.governance.certificates import certificate_ends
 from ccf_operator.domain.placement.outlook import is_required, placement_outlook
+from ccf_operator.domain.presentation.availability import count_missing_nodes, has_outage, should_serve
 from ccf_operator.domain.presentation.conditions import ConditionType
 from ccf_operator.domain.presentation.durability_summary import DurabilityReason
 from ccf_operator.domain.recovery.data_loss.assessment import tolerated_volume_losses
@@ -30,8 +31,14 @@ METRICS: Mapping[str, str] = {
     "ccf_network_unrecoverable": "1, with the label reason, while the Recoverable condition is False. Otherwise absent",
     "ccf_network_required_action": "Whether the network waits for an action. The sample for the actor who must act "
     "is 1",
+    "ccf_network_outage": "Whether clients cannot commit transactions, as far as the operator can tell. Absent for a "
+    "standby, a restore drill, and a network that is superseded, is being deleted or has never opened",
     "ccf_network_nodes_wanted": "Number of nodes in spec.nodes",
     "ccf_network_nodes_serving": "Number of nodes that serve clients",
+    "ccf_network_nodes_missing": "Number of additional working nodes that spec.nodes requires. Absent unless "
+    "ccf_network_outage is 0",
+    "ccf_network_nodes_planned": "Number of nodes that the operator has ever planned for the network",
+    "ccf_network_failed_nodes_removed": "Number of nodes that were removed from the service because they had failed",
     "ccf_network_recoveries": "Number of disaster recoveries that the network has completed",
     "ccf_network_approval_timestamp_seconds": "Unix time of the latest approval of a recovery in the status. The label "
     "by is Decision for a CCFRecoveryDecision, and AllVolumesVerified or OutOfService for the standing approval",
@@ -78,24 +85,14 @@ def measure(context: ReadOnlyContext) -> Iterator[Sample]:
     status = context.status
     yield from _states("ccf_network_phase", "phase", Phase, status.phase)
     yield from _states("ccf_network_quorum", "verdict", Verdict, status.quorum.verdict)
-    for condition in status.conditions:
-        for value in ("True", "False", "Unknown"):
-            yield _state(
-                "ccf_network_condition", condition.status == value, condition=condition.type, status=value.lower()
-            )
-        if condition.type == ConditionType.RECOVERABLE and condition.status == "False":
-            yield _state("ccf_network_unrecoverable", 1, reason=condition.reason)
-        if condition.type == ConditionType.DURABLE:
-            yield from (
-                _state("ccf_network_durability", condition.reason == it, reason=it.value) for it in DurabilityReason
-            )
+    yield from _conditions(status)
     for record in status.current_nodes():
         if (sync := context.observation.syncs.get(record.name)) is not None:
             yield Sample("ccf_volume_sync_age_seconds", sync.age, {"persistentvolumeclaim": record.volume})
     asked = status.required_action.actor if status.required_action is not None else None
     yield from _states("ccf_network_required_action", "actor", Actor, asked)
-    yield Sample("ccf_network_nodes_wanted", context.spec.nodes)
-    yield Sample("ccf_network_nodes_serving", sum(it.serves_complete_ledger for it in status.nodes))
+    yield from _availability(context)
+    yield from _node_counts(context)
     yield Sample("ccf_network_recoveries", status.recoveries)
     yield from _approvals(status)
     if context.spec.confidential is None and (tolerated := tolerated_volume_losses(context)) is not None:
@@ -130,6 +127,37 @@ def _states(metric: str, label: str, states: type[StrEnum], present: StrEnum | N
 def _state(metric: str, value: float, /, **labels: str) -> Sample:
     """Return a cached sample. Most samples describe states and are identical across networks, which share them."""
     return Sample(metric, value, labels)
+
+
+def _conditions(status: NetworkStatus) -> Iterator[Sample]:
+    for condition in status.conditions:
+        for value in ("True", "False", "Unknown"):
+            yield _state(
+                "ccf_network_condition", condition.status == value, condition=condition.type, status=value.lower()
+            )
+        if condition.type == ConditionType.RECOVERABLE and condition.status == "False":
+            yield _state("ccf_network_unrecoverable", 1, reason=condition.reason)
+        if condition.type == ConditionType.DURABLE:
+            yield from (
+                _state("ccf_network_durability", condition.reason == it, reason=it.value) for it in DurabilityReason
+            )
+
+
+def _availability(context: ReadOnlyContext) -> Iterator[Sample]:
+    if not should_serve(context):
+        return
+    is_down = has_outage(context)
+    yield _state("ccf_network_outage", is_down)
+    if not is_down:
+        yield _state("ccf_network_nodes_missing", count_missing_nodes(context))
+
+
+def _node_counts(context: ReadOnlyContext) -> Iterator[Sample]:
+    status = context.status
+    yield Sample("ccf_network_nodes_wanted", context.spec.nodes)
+    yield Sample("ccf_network_nodes_serving", sum(it.serves_complete_ledger for it in status.nodes))
+    yield Sample("ccf_network_nodes_planned", status.counters.next_node)
+    yield Sample("ccf_network_failed_nodes_removed", status.failed_nodes_removed or 0)
 
 
 def _approvals(status: NetworkStatus) -> Iterator[Sample]:

@@ -45,6 +45,8 @@ class Runbook(StrEnum):
     LEDGER_NOT_SYNCED = "ledger-not-synced.md"
     PODS_UNPROTECTED = "pods-unprotected.md"
     NETWORK_BLOCKED = "network-blocked.md"
+    NETWORK_DOWN = "network-down.md"
+    NETWORK_UNSTABLE = "network-unstable.md"
     NODES_NOT_STARTING = "nodes-not-starting.md"
     NODES_UNREACHABLE = "nodes-unreachable.md"
     OPERATOR_NOT_WORKING = "operator-not-working.md"

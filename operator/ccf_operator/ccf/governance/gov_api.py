@@ -7,6 +7,7 @@ that has an operator member.
 from __future__ import annotations
 
 import asyncio
+import re
 import ssl
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -192,6 +193,12 @@ class GovernanceError(Exception):
         return next((one for one in Refusal if one in f"{self.code} {self.message}"), None)
 
     @property
+    def earliest_created_at(self) -> int | None:
+        """The earliest `created_at` that CCF accepts, if it refused a proposal as too old (CCF facts §6.1)."""
+        found = re.search(r" ([0-9]{10})$", self.message)
+        return int(found[1]) if found is not None and self.refusal is Refusal.PROPOSAL_TOO_OLD else None
+
+    @property
     def may_have_been_applied(self) -> bool:
         """Whether CCF may have applied the request despite the error.
 
@@ -310,7 +317,16 @@ class GovernanceClient:
         return await self._ask("GET", path, params=version | query)
 
     async def propose(self, member: Member, actions: Sequence[Action]) -> Proposal:
-        answer = await self.post(proposal(member, actions, created_at=self._created_at()))
+        """Submit a proposal. If earlier proposals were dated in the future, use the earliest time that CCF accepts.
+
+        Any later time would move that limit further ahead for all members.
+        """
+        try:
+            answer = await self.post(proposal(member, actions, created_at=self._created_at()))
+        except GovernanceError as error:
+            if error.earliest_created_at is None:
+                raise
+            answer = await self.post(proposal(member, actions, created_at=error.earliest_created_at))
         return Proposal(*parse_proposal_reply(answer.body), answer.transaction_id)
 
     async def withdraw(self, member: Member, proposal_id: str) -> None:

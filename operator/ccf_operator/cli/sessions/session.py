@@ -166,7 +166,8 @@ def _advice(refusal: Refusal | None, access: Access) -> str:
         Refusal.MEMBER_NOT_KNOWN: "Check --cert. This certificate does not belong to a member of the consortium.",
         Refusal.NOT_WAITING_FOR_SHARES: f"The members must accept the recovered service first: {command('open')}",
         Refusal.FRONTEND_NOT_OPEN: "The node is not ready for governance requests yet. Retry in a moment.",
-        Refusal.PROPOSAL_TOO_OLD: "Correct this computer's clock, or prepare the message again.",
+        Refusal.PROPOSAL_TOO_OLD: "Correct this computer's clock, or prepare the message again. If the clock is "
+        "correct, earlier proposals were dated in the future. Retry after the Unix time in CCF's message.",
         Refusal.PROPOSAL_NOT_OPEN: "The proposal is no longer open. To see its state, run: "
         f"{command('proposals', '--all')}",
         Refusal.PROPOSAL_NOT_FOUND: f"To list the proposals, run: {command('proposals')}",

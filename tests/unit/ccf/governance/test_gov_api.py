@@ -214,3 +214,15 @@ def test_actions_omit_unset_arguments() -> None:
     assert gov_api.set_member("PEM")["args"] == {"cert": "PEM"}
     assert gov_api.transition_node_to_trusted("ab", "t")["args"] == {"node_id": "ab", "valid_from": "t"}
     assert gov_api.certificate_time(0) == "700101000000Z"
+
+
+async def test_proposal_is_accepted_after_proposals_from_the_future() -> None:
+    member, actions, future = MEMBERS[0], [gov_api.trigger_snapshot()], 9_000_000_000
+    async with serving(_node()) as (_, client):
+        await client.activate(member)
+        await client.post(gov_api.proposal(member, actions, created_at=future))
+        made = [await client.propose(member, actions) for _ in range(3)]
+        assert len({one.proposal_id for one in made}) == 3
+        with pytest.raises(GovernanceError) as caught:
+            await client.post(gov_api.proposal(member, actions, created_at=future - 1))
+        assert caught.value.earliest_created_at == future, "the limit has not moved"

@@ -11,11 +11,20 @@ from datetime import datetime
 
 from ccf_operator.member.agent_state import State, WitnessTimes
 from ccf_operator.member.findings import CheckName, Finding, Result
+from ccf_operator.model.clock_skew import OWN_SKEW, is_in_future
 
 
 def note_confirmed(state: State, limit: float | None, now: datetime) -> State:
     """Record that the witnessed state is current. Without a limit, an idle agent does not write to its disk."""
     return replace(state, times=None if limit is None else WitnessTimes(confirmed_at=now))
+
+
+def forget_future_times(state: State, now: datetime) -> State:
+    """Drop the times after the clock was set back. They would give too short a blind time once it has caught up."""
+    times = state.times
+    if times is not None and any(is_in_future(at, now, OWN_SKEW) for at in (times.confirmed_at, times.offered_at)):
+        return replace(state, times=None)
+    return state
 
 
 def note_offered(state: State, key: str, now: datetime) -> State:
@@ -30,7 +39,7 @@ def find_excess(times: WitnessTimes | None, limit: float | None) -> Finding | No
     if limit is None:
         return None
     if times is None or times.offered_at is None:
-        cause = "The agent has no record of when it last witnessed the service."
+        cause = "The agent has no record of when it last witnessed the service, or its clock was set back."
     elif (blind := (times.offered_at - times.confirmed_at).total_seconds()) < 0:
         cause = "The clock was set back after the agent last witnessed the service."
     elif blind > limit:

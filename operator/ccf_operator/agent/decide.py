@@ -88,6 +88,7 @@ class Decision:
 
 def decide(state: State, observation: Observation, settings: Settings, now: datetime, memory: Memory) -> Decision:
     """Return the next state and at most one action. `now` is the wall clock, for certificates and `blind_time`."""
+    state = blind_time.forget_future_times(state, now)
     memory = remember(memory, observation)
     unchanged_for = observation.at - (observation.at if memory.situation_since is None else memory.situation_since)
     delay = min(max(unchanged_for * _DELAY_FRACTION, _SHORTEST_DELAY), settings.poll_interval)

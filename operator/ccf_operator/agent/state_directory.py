@@ -142,6 +142,8 @@ class StateDirectory:
         replace_file(self.state_file, content)
         if stored.state.times is not None:  # written last, so that a crash can only make the record look older
             replace_file(self.times_file, stored.state.times.model_dump_json().encode() + b"\n")
+        else:
+            self.times_file.unlink(missing_ok=True)
 
 
 def _try_lock(descriptor: int, kind: int = fcntl.LOCK_EX) -> bool:

@@ -52,6 +52,7 @@ HISTORIES = {
     "each recovered service has its own time": ({0: OLD, 10: NEW, 9000: OTHER}, REFUSED),
     "the old service returned in between": ({0: OLD, 10: NEW, 20: OLD, 9000: NEW}, REFUSED),
     "the clock was set back": ({100: OLD, 0: NEW}, REFUSED),
+    "the clock was set back and has caught up": ({9000: OLD, 0: DOWN, 9010: NEW}, REFUSED),
     "no time was stored": ({0: NEW}, REFUSED),
     "an open service is still followed": ({0: OLD, 9000: OPENED}, ("Witnessing",)),
 }

@@ -445,6 +445,9 @@ class NodeRecord(StatusModel):
     planned_at: Moment = Field(
         description="Time when the operator planned the node. The operator records a node before it creates the pod."
     )
+    first_planned_at: Internal[Moment | None] = Field(
+        default=None, description="Value of `plannedAt` before a clock was set back. It identifies the node's pod."
+    )
     pod_uid: Internal[str | None] = Field(
         default=None, description="UID of the node's pod. Set after the pod is created."
     )

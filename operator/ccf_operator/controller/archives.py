@@ -93,7 +93,7 @@ class Archives:
             self.wake_network(key.namespace, network)
         is_stuck = status.tx_id == stored.tx_id and status.lag_seconds and stored.lag_seconds
         interval = LAG_INTERVAL if is_stuck else TX_ID_INTERVAL
-        is_due = progress.written_at is None or facts.now - progress.written_at >= interval
+        is_due = progress.written_at is None or abs(facts.now - progress.written_at) >= interval
         if to_wire(status) != to_wire(stored) and (is_due or _summary(status) != _summary(stored)):
             with suppress(Conflict, NotFound):  # The cache is behind.
                 await self.cached.gateway.write_status(labels.ARCHIVE_KIND, raw, to_wire(status))
@@ -127,7 +127,7 @@ class Archives:
             if (report := parse_report(json.dumps(answer))) is not None:
                 self.reports[pod.uid], progress.polled_at[pod.uid] = report, self.clock()
         for uid, polled_at in list(progress.polled_at.items()):
-            if self.clock() - polled_at > REPORT_LIFETIME or all(pod.uid != uid for pod in pods):
+            if abs(self.clock() - polled_at) > REPORT_LIFETIME or all(pod.uid != uid for pod in pods):
                 del progress.polled_at[uid]
                 self.reports.pop(uid, None)
         return {pod.name: self.reports[pod.uid] for pod in pods if pod.uid in self.reports}

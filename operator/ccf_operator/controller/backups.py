@@ -25,6 +25,7 @@ from ccf_operator.controller.network_object import is_deleting, network_ref, spe
 from ccf_operator.controller.object_tasks import ObjectKey, ObjectTasks, PollingWorker
 from ccf_operator.controller.observe.node_poller import NODE_POLL_TIMEOUT
 from ccf_operator.controller.observe.observer import Clock
+from ccf_operator.controller.observe.pod_times import PodTimes
 from ccf_operator.controller.pod_creation import create_helper_pod, create_if_allowed
 from ccf_operator.domain.backups.conditions import backup_health
 from ccf_operator.domain.backups.lifecycle import backup_events, decide_backup, due_at, is_busy, record_refusal
@@ -76,6 +77,8 @@ class Backups:
     """
     allowed_secrets: AllowedSecrets = ALL_SECRETS
     _tasks: ObjectTasks[PollingWorker] = field(default_factory=lambda: ObjectTasks("backup"))
+    _pod_times: dict[str, PodTimes] = field(default_factory=dict)
+    """Has an entry for the UID of each backup that is being copied or verified."""
     _verifying: dict[str, str] = field(default_factory=dict)
     """Maps the UID of each backup that is being verified to the UID of its network."""
     _postponed: dict[ObjectKey, str] = field(default_factory=dict)
@@ -156,11 +159,13 @@ class Backups:
         raw = await self.gateway.find(labels.BACKUP_KIND, namespace, name)
         pods = tuple(pod_view(one) for one in await self.gateway.list_backup_pods(namespace, uid))
         if raw is None or raw["metadata"]["uid"] != uid or is_deleting(raw):
+            self._pod_times.pop(uid, None)
             self.metrics.backup_gone(uid)  # A restarted watch may have missed the deletion.
             for pod in pods:
                 await self.gateway.delete_pod(namespace, pod.name, pod.uid)
             return True
         network = await self.gateway.get_network(namespace, raw["spec"]["network"])
+        pods = self._pod_times.setdefault(uid, PodTimes()).corrected(pods, self.clock())
         view = await self._observe(raw, network, pods)
         plan = decide_backup(view)
         if plan.status.verification.pod is not None:
@@ -176,6 +181,7 @@ class Backups:
                 await self._write(raw, record_refusal(plan.status, why, view.now))
         if is_busy(view.spec, plan.status, view.verify_request):
             return False
+        self._pod_times.pop(uid, None)
         due = due_at(view.spec, plan.status, view.verify_request, view.now)
         if due is not None and due <= view.now:
             self._start_at(raw, view.now + POSTPONED_VERIFICATION_DELAY)

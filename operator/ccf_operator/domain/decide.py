@@ -17,6 +17,7 @@ from ccf_operator.domain.phase.facts import Facts
 from ccf_operator.domain.quorum.service import view_recorded_service
 from ccf_operator.domain.requeue import BUSY, requeue_after
 from ccf_operator.domain.steps import (
+    clock,
     decisions,
     drill,
     first_node,
@@ -50,6 +51,9 @@ def decide(observation: Observation) -> Plan:
     observation.
     """
     draft = Draft.of(observation)
+
+    # Every later step compares the stored times with the current time.
+    clock.correct_times(draft)
 
     # Events of earlier reconciles are published before the new ones.
     records.publish_pending_events(draft)

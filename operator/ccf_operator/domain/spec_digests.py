@@ -197,6 +197,8 @@ def node_digest(record: NodeRecord) -> str:
 
     These fields include the time of planning, so even two nodes with the same name have different digests.
     """
+    if record.first_planned_at is not None:
+        record = record.model_copy(update={"planned_at": record.first_planned_at})
     return digest(record.model_dump(mode="json", include=_PLANNED, exclude_none=True))
 
 

@@ -27,6 +27,7 @@ from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.obstacles.services import seconds_unready
 from ccf_operator.domain.quorum.service import MARK_INTERVAL, next_confirmation
 from ccf_operator.domain.requeue import STEADY, requeue_after
+from ccf_operator.model.clock_skew import OWN_SKEW, is_in_future
 
 IDLE_CHECK_INTERVAL = timedelta(minutes=15)
 """How often an idle network is checked for work that is due by time alone. Such work is late by at most this much."""
@@ -117,7 +118,7 @@ class LastReconcile:
     def stays_steady(self, now: datetime) -> bool:
         """Return whether the network is still idle at `now`, because no work has become due."""
         observation, effects = pickle.loads(zlib.decompress(self._packed))
-        if now - observation.now >= RESYNC:
+        if now - observation.now >= RESYNC or is_in_future(observation.now, now, OWN_SKEW):
             return False
         later = replace(observation, now=now)
         plan = decide(later)

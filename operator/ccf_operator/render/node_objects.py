@@ -77,7 +77,7 @@ def stage_plan(order: NodeOrder) -> StagePlan:
         command=record.command,
         lineage=order.lineage,
         attempt=record.attempt,
-        planned_at=record.planned_at.isoformat(),
+        planned_at=(record.first_planned_at or record.planned_at).isoformat(),
         possibly_opened=order.possibly_opened,
         service_certificate=record.service_certificate,
         recovery_count=order.recovery_count,

@@ -68,7 +68,10 @@ class East:
         return lambda: claim(order, log)
 
 
-@pytest.mark.parametrize(("seconds", "has_quorum", "cause"), [(3601, False, "an hour old"), (40, True, "not fenced")])
+@pytest.mark.parametrize(
+    ("seconds", "has_quorum", "cause"),
+    [(3601, False, "an hour old"), (-60, False, "in the future"), (40, True, "not fenced")],
+)
 def test_expired_decision_writes_nothing(seconds, has_quorum, cause):
     east = East()
     try_claim = east.decide_failover()

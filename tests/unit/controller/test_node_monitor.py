@@ -131,7 +131,7 @@ async def test_reconcile_is_requested_when_the_mark_must_be_confirmed(tmp_path: 
         watch = replace(monitor(served, changed.set), clock=lambda: at(node.asked))
         async with (
             asyncio.timeout(10),
-            watch.watching(replace(steady_network(served), confirm_at=at(3)), lambda: False),
+            watch.watching(replace(steady_network(served, seen_at=at(0)), confirm_at=at(3)), lambda: False),
         ):
             await changed.wait()
     assert node.asked == 3
@@ -189,3 +189,9 @@ async def test_possible_watch_gap_requests_a_reconcile(tmp_path: Path) -> None:
         async with asyncio.timeout(10), monitor(served, changed.set).watching(steady_network(served), missed.is_set):
             await changed.wait()
     assert node.asked == 2
+
+
+async def test_mark_from_the_future_requests_a_reconcile(tmp_path: Path) -> None:
+    async with serve(tmp_path, Node().answer) as served:
+        watch = replace(monitor(served, lambda: None), clock=lambda: at(0))
+        assert [watch.is_mark_old(steady_network(served, seen_at=at(ahead))) for ahead in (4, 60)] == [False, True]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from copy import deepcopy
 from dataclasses import replace
+from datetime import timedelta
 from functools import cache
 
 import pytest
@@ -17,6 +18,7 @@ from ccf_operator.backup.archive.records import Head
 from ccf_operator.contract import archive
 from ccf_operator.contract.archive import ArchiveOrder, Result, Task
 from ccf_operator.contract.backup_order import Location
+from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import RunArchivePod
 from ccf_operator.domain.governance.endpoint import service_for_members
 from unit.simulation.archive_pods import read_ledger
@@ -460,3 +462,39 @@ def test_archive_decides_the_race_between_an_abort_and_the_handover(first: Task)
     else:
         assert_reopens(site)
         assert claim_as_west(site, fenced=False) is Result.SUPERSEDED
+
+
+# A clock is set back
+
+DAY = timedelta(days=1)
+
+
+def site_that_awaits_members():
+    site = running()
+    kill(site)
+    reconcile_until(site, lambda: is_awaiting_members(site))
+    return site
+
+
+def test_members_are_not_asked_on_a_claim_from_the_future():
+    site = site_that_awaits_members()
+    site.connection.is_down = True
+    site.now = site.bucket.now = site.now - DAY
+    site.reconcile()
+    assert site.status.reason == Reason.CLAIMING_ARCHIVE
+    site.now = site.bucket.now = site.now + DAY
+    site.reconcile()
+    assert not is_awaiting_members(site)
+    site.heal()
+    reconcile_until(site, lambda: is_awaiting_members(site))
+
+
+@pytest.mark.parametrize(("age", "is_valid"), [(0, True), (180, False)])
+def test_claim_counts_from_the_creation_of_its_pod_if_the_kubelet_is_ahead(age, is_valid):
+    site = site_that_awaits_members()
+    observation = site.observe()
+    [pod] = [observation.pods[name] for name in site.archive_pods]
+    ended = replace(pod.scanner.terminated, finished_at=site.now + DAY)
+    pods = {**observation.pods, pod.name: replace(pod, scanner=replace(pod.scanner, terminated=ended))}
+    site.status = decide(replace(observation, pods=pods, now=site.now + timedelta(seconds=age))).status
+    assert is_awaiting_members(site) is is_valid

@@ -609,6 +609,13 @@ MUTATIONS = (
     ),
     Mutation(
         3,
+        "a corrected clock hides a gap in the watch",
+        "domain.nodes.termination.is_watched_throughout",
+        lambda record, since: since <= record.planned_at,
+        UnitTest("domain.test_future_times", "test_node_from_the_future_may_have_started_before_the_watch"),
+    ),
+    Mutation(
+        3,
         "`stage` does not check for active writers",
         "stage.active_writers.require_no_active_writers",
         _return_none,
@@ -846,6 +853,13 @@ MUTATIONS = (
         UnitTest(
             "simulation.test_awaited_candidates", "test_unschedulable_candidates_are_awaited_while_a_loss_is_possible"
         ),
+    ),
+    Mutation(
+        8,
+        "a corrected clock shortens the loss window",
+        "domain.steps.clock.forget_loss_window",
+        lambda _status: None,
+        _standing("test_loss_window_is_not_shortened_by_a_corrected_clock"),
     ),
     Mutation(
         8,
@@ -2007,6 +2021,20 @@ MUTATIONS = (
         "domain.governance.endpoint.has_other_pods",
         lambda *_: False,
         UnitTest("simulation.test_member_endpoint", "test_the_label_is_not_added_before_the_old_nodes_have_lost_it"),
+    ),
+    Mutation(
+        33,
+        "a claim pod from before a corrected clock counts as recent",
+        "domain.archive.claim.confirmation_time",
+        lambda pod, _now: pod.done_at,
+        _active_site("test_members_are_not_asked_on_a_claim_from_the_future"),
+    ),
+    Mutation(
+        33,
+        "a corrected clock renews the confirmation of a claim",
+        "domain.steps.clock.expire_archive_claims",
+        lambda _status, _now: None,
+        _active_site("test_members_are_not_asked_on_a_claim_from_the_future"),
     ),
     Mutation(
         33,

@@ -15,7 +15,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation.measurements import measure
 from ccf_operator.domain.steady_state import steady_network
 from unit.simulation.history import History
-from unit.simulation.scenarios import has_winner, opened
+from unit.simulation.scenarios import has_winner, opened, reconcile_until
 from unit.simulation.unattended_recovery import assert_reopens, wait_for_choice
 
 ALL_VERIFIED = {"allVolumesVerified": True}
@@ -309,3 +309,35 @@ def test_idle_network_without_an_rpo_never_writes_its_status() -> None:
     history.reconcile()
     assert history.status == before
     assert steady_network(ReadOnlyContext(history.observe(), history.status)).confirm_at is None
+
+
+# A clock is set back
+
+DAY = timedelta(days=1)
+
+
+def test_loss_window_is_not_shortened_by_a_corrected_clock():
+    history = network()
+    destroy(history, "m0", "m1", tainted_after=600)
+    history.reconcile()
+    history.now -= timedelta(seconds=500)
+    assert_refused(history, "clock was set back")
+
+
+def test_confirmation_stays_void_when_the_clock_reaches_it():
+    history = network()
+    history.now -= DAY
+    destroy(history, "m0", "m1", tainted_after=DAY.total_seconds() + 60)
+    assert_refused(history, "clock was set back")
+
+
+def test_standing_approval_applies_after_a_new_confirmation_although_a_kubelet_is_ahead():
+    history = network()
+    history.now -= DAY
+    history.reconcile()
+    destroy(history, "m0", "m1")
+    reconcile_until(
+        history, lambda: history.status.attempt and any(c.started_at for c in history.status.attempt.candidates)
+    )
+    next(one for one in history.status.attempt.candidates if one.started_at).started_at += DAY
+    assert_reopens(history, StandingCase.OUT_OF_SERVICE)

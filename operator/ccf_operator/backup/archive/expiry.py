@@ -24,9 +24,13 @@ def hold_claim(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport | None:
     now = log.signals.now()
     if now - order.fenced_at > LIFETIME:
         return rules.describe(head, Result.EXPIRED, "The Failover decision is more than an hour old.")
+    if order.fenced_at - now > CLOCK_SKEW:
+        problem = "The Failover decision has a creation time in the future. Check the clocks of this cluster."
+        return rules.describe(head, Result.EXPIRED, problem)
     if head.ownership.epoch != order.fenced_epoch or (served_at := _served_at(log)) is None:
         return None
-    log.watched = log.watched or (now, served_at)
+    if log.watched is None or log.watched[0] > now:
+        log.watched = now, served_at
     began_at, first_seen = log.watched
     # A time in the future shows only a wrong clock. A late upload is new here, but has a time from before the watch.
     if order.fenced_at + CLOCK_SKEW < served_at <= now or served_at > max(began_at, first_seen):

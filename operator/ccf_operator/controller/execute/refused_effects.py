@@ -69,7 +69,7 @@ class RefusedEffects:
         known = self._refused.get(key)
         tries = known.tries + 1 if known is not None and known.dependencies == dependencies else 1
         if known is not None:
-            refusal = replace(refusal, since=known.refusal.since)
+            refusal = replace(refusal, since=min(known.refusal.since, refusal.since))
         longest = URGENT if urgent else LONGEST
         pause = _retry_delay(tries, longest, passing=refusal.passing)
         self._refused[key] = _Refused(refusal, dependencies, tries, self.clock() + max(pause, least_pause))

@@ -22,6 +22,7 @@ from ccf_operator.controller.observe.observer import Clock, now
 from ccf_operator.domain.quorum.service import MARK_INTERVAL
 from ccf_operator.domain.steady_state import SteadyNetwork, SteadyNode, opinion
 from ccf_operator.model import names
+from ccf_operator.model.clock_skew import OWN_SKEW, is_in_future
 from ccf_operator.model.txid import TxID
 from ccf_operator.runtime.cancellation import cancel_and_wait
 
@@ -110,6 +111,10 @@ class NodeMonitor:
         if network.confirm_at is not None and self.clock() >= network.confirm_at:
             return True
         committed, mark = self.committed, network.mark
+        if mark is not None and any(
+            is_in_future(at, self.clock(), OWN_SKEW) for at in (mark.seen_at, mark.confirmed_at)
+        ):
+            return True
         if committed is None or mark is None or committed.service != mark.service or committed.tx_id <= mark.tx_id:
             return False
         is_scrub_due = network.scrub_at is not None and committed.tx_id.seqno >= network.scrub_at

@@ -42,6 +42,7 @@ from ccf_operator.controller.observe.event_reader import EventReader, stuck
 from ccf_operator.controller.observe.governance_poller import AskGovernance, GovernancePoller
 from ccf_operator.controller.observe.name_resolution import NameResolver
 from ccf_operator.controller.observe.node_poller import OLDEST_ANSWER, Ask, NodePoller, Target
+from ccf_operator.controller.observe.pod_times import PodTimes
 from ccf_operator.controller.observe.probe_reader import ProbeReader
 from ccf_operator.controller.observe.reachability import Reachability
 from ccf_operator.controller.observe.stage_poller import StagePoller
@@ -108,6 +109,7 @@ from ccf_operator.kube.share_reports import share_report
 from ccf_operator.kube.watch_cache import CachedReads, version_of
 from ccf_operator.model import labels, names
 from ccf_operator.model.allowed_secrets import ALL_SECRETS, AllowedSecrets
+from ccf_operator.model.clock_skew import OWN_SKEW
 from ccf_operator.model.names import NetworkRef
 
 PERSISTENT_VOLUME_SECONDS = 60.0
@@ -184,6 +186,7 @@ class Observer:
         self._hosts_seen: tuple[Pods, tuple[HostView, ...] | None] | None = None
         self._identity: tuple[tuple[str, str], IdentityView] | None = None
         """The version and content of the identity ConfigMap. It is read again only when its version changes."""
+        self._pod_times = PodTimes()
         self._watched_since = self._last_observed_at = clock()
 
     def cluster_object_changed(self, kind: str, name: str) -> bool:
@@ -305,7 +308,7 @@ class Observer:
             self._pods_and_their_environment(network, partial), self._governance(partial), self._share_reports(partial)
         )
         now = self._clock()
-        if now - self._last_observed_at > LONGEST_GAP:
+        if not -OWN_SKEW <= now - self._last_observed_at <= LONGEST_GAP:
             self._watched_since = now
         self._last_observed_at = now
         hosts = self._inventory.hosts_for(spec.node_pods)
@@ -314,9 +317,9 @@ class Observer:
         return replace(
             partial,
             now=now,
-            answer_age=now - asked_at + OLDEST_ANSWER,
+            answer_age=abs(now - asked_at) + OLDEST_ANSWER,
             watched_since=self._watched_since,
-            pods=pods,
+            pods={pod.name: pod for pod in self._pod_times.corrected(pods.values(), now)},
             machines=machines,
             archive_reports={name: it for name, pod in pods.items() if (it := self._archive_reports.get(pod.uid))},
             hosts=hosts if machines is not None else None,

@@ -50,13 +50,13 @@ class Reachability:
         now = self.clock()
         self._counts[network] = _Count(pods, reached, now)
         self._counts = {
-            uid: count for uid, count in self._counts.items() if uid in self._idle or now - count.at <= REMEMBERED
+            uid: count for uid, count in self._counts.items() if uid in self._idle or abs(now - count.at) <= REMEMBERED
         }
         asked = sum(count.pods for count in self._counts.values())
         if not asked or any(count.reached for count in self._counts.values()):
             self._unreached_since = None
         else:
-            self._unreached_since = self._unreached_since or now
+            self._unreached_since = min(self._unreached_since or now, now)
         view = replace(
             self.operator,
             pods=asked,

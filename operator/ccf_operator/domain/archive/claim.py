@@ -7,7 +7,7 @@ a winner, and then checks it periodically. Without a site, the pod only reads th
 from __future__ import annotations
 
 from dataclasses import replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import ArchiveClaim, ArchiveClaimState, AttemptPhase
 from ccf_operator.api.reasons import Reason
@@ -31,6 +31,7 @@ from ccf_operator.domain.helper_pods.lifecycle import own_pods
 from ccf_operator.domain.helper_pods.policy import ARCHIVE_RETRY, Kind, kind_of
 from ccf_operator.domain.recovery.tokens import waiver_token
 from ccf_operator.domain.recovery.transitions import AttemptState
+from ccf_operator.model.clock_skew import is_in_future
 
 REPEAT_AFTER = timedelta(seconds=30)
 
@@ -92,9 +93,23 @@ def owner_check_pod(context: ReadOnlyContext) -> ArchivePod | None:
 
 
 def _repeated(context: ReadOnlyContext, pod: ArchivePod) -> ArchivePod:
-    """Return the pod, marked for replacement if its result is old."""
-    is_due = pod.done_at is not None and context.now - pod.done_at > REPEAT_AFTER
+    """Return the pod, marked for replacement if its result is old or has an unknown age."""
+    if pod.done_at is None:
+        return pod
+    confirmed_at = confirmation_time(pod, context.now)
+    is_due = confirmed_at is None or context.now - confirmed_at > REPEAT_AFTER
     return replace(pod, wanted=replace(pod.wanted, outdated=True)) if is_due else pod
+
+
+def confirmation_time(pod: ArchivePod, now: datetime) -> datetime | None:
+    """Return the time from which a claim pod's result counts, or None if it does not count.
+
+    If the kubelet's clock is ahead, the pod's creation is a safe substitute. If that is in the future too, the pod is
+    replaced. A terminating pod never counts, so its result cannot become fresh when the clock reaches it.
+    """
+    if pod.pod is None or pod.pod.deleting or pod.done_at is None:
+        return None
+    return next((at for at in (pod.done_at, pod.pod.created_at) if not is_in_future(at, now)), None)
 
 
 def updated_archive_claim(context: ReadOnlyContext) -> ArchiveClaim:
@@ -109,17 +124,25 @@ def updated_archive_claim(context: ReadOnlyContext) -> ArchiveClaim:
         claim.state, claim.tx_id = ArchiveClaimState.CONFIRMED, context.status.archive.tx_id
         return claim
     pod = closing_pod(context) or archive_claim_pod(context)
-    if (report := pod.final) is not None and pod.done_at is not None and now - pod.done_at <= VALID_FOR:
-        claim.state, claim.since, claim.problem = ArchiveClaimState.CONFIRMED, pod.done_at, None
+    confirmed_at = confirmation_time(pod, now)
+    if (report := pod.final) is not None and confirmed_at is not None and now - confirmed_at <= VALID_FOR:
+        claim.state, claim.since, claim.problem = ArchiveClaimState.CONFIRMED, confirmed_at, None
         if report.service == attempt.base_service:
             claim.tx_id = report.tx_id
         elif report.recovery_count is not None and report.recovery_count >= attempt.base_recovery_count:
             claim.later_service = report.service
         return claim
+    return _unconfirmed(context, claim, pod)
+
+
+def _unconfirmed(context: ReadOnlyContext, known: ArchiveClaim, pod: ArchivePod) -> ArchiveClaim:
+    """Return the claim while its pod has no current result. A confirmation expires, and a pending claim fails."""
+    attempt, now = context.attempt, context.now
+    claim = known.model_copy()
     if (last := context.observation.archive) is not None and last.service == attempt.base_service:
         claim.tx_id = claim.tx_id or last.tx_id
     failure = failure_of(context, pod)
-    claim.problem = failure or claim.problem
+    claim.problem = failure or _clock_problem(pod, now) or claim.problem
     if claim.state is ArchiveClaimState.CONFIRMED and now - claim.since > VALID_FOR:
         claim.state, claim.since = ArchiveClaimState.PENDING, now
     # Without a site, a failed claim does not hold the recovery, so the pod is retried first.
@@ -130,6 +153,12 @@ def updated_archive_claim(context: ReadOnlyContext) -> ArchiveClaim:
         claim.since = now
         claim.problem = claim.problem or f"Pod {pod.wanted.name} has not finished."
     return claim
+
+
+def _clock_problem(pod: ArchivePod, now: datetime) -> str | None:
+    if pod.pod is None or not is_in_future(pod.pod.created_at, now):
+        return None
+    return f"Pod {pod.pod.name} has a creation time in the future. Check the clocks of the operator and the API server."
 
 
 def archive_claim_hold(context: ReadOnlyContext) -> AttemptState | None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from ccf_operator.api.archive import ArchiveCondition, ArchiveReason, CCFArchiveSpec, CCFArchiveStatus
@@ -22,6 +22,7 @@ from ccf_operator.domain.archive.standby import (
     name_conflict,
     reported_silence,
 )
+from ccf_operator.domain.clock.future_times import without_future_times
 from ccf_operator.domain.helper_pods.outcome import describe_exit
 from ccf_operator.domain.helper_pods.policy import Kind, kind_of
 from ccf_operator.domain.observation import PodView
@@ -63,6 +64,7 @@ class ArchiveFacts:
 
 def archive_status(facts: ArchiveFacts) -> CCFArchiveStatus:
     """Return the new status. It keeps the last known TxID while no pod reports one."""
+    facts = replace(facts, status=without_future_times(facts.status, facts.now))
     status = facts.status.model_copy(update={"lag_seconds": None, "behind_since": None})
     if facts.network is not None and facts.network.archive is not None:
         status.active_site = facts.network.archive.active_site or status.active_site

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import datetime
 
 from ccf_operator.api.backup import BackupCondition, BackupReason, CCFBackupSpec, CCFBackupStatus
@@ -18,6 +19,7 @@ from ccf_operator.domain.backups.verification import (
     verification_due_at,
 )
 from ccf_operator.domain.backups.volume_snapshots import decide_volume_snapshot
+from ccf_operator.domain.clock.future_times import without_future_times
 from ccf_operator.domain.pending_events import Event
 
 _PUBLISHED = (
@@ -36,6 +38,7 @@ _PUBLISHED = (
 
 def decide_backup(view: BackupView) -> BackupPlan:
     """Return the next step for a backup. The same view always gives the same plan."""
+    view = replace(view, status=without_future_times(view.status, view.now))
     if (plan := decide_adoption(view)) is not None:
         return plan
     if is_finished(view.status):

@@ -12,6 +12,7 @@ from ccf_operator.api.backup_schedule import (
     ScheduleCondition,
     ScheduleFailure,
     ScheduleReason,
+    SuccessfulBackup,
     VerifiedBackup,
 )
 from ccf_operator.api.status import Condition, transition_time
@@ -21,8 +22,10 @@ from ccf_operator.domain.backups.expiry import outdated
 from ccf_operator.domain.backups.records import BackupRecord, newest
 from ccf_operator.domain.backups.schedule_health import Problem, backup_problems, last_success, overdue_at
 from ccf_operator.domain.backups.timetable import InvalidTimetable, Timetable, cron_job_difference, parse_timetable
+from ccf_operator.domain.clock.future_times import without_future_times
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.backup_names import backup_name
+from ccf_operator.model.clock_skew import is_in_future
 
 _TIME = "%Y-%m-%d %H:%M UTC"
 _CLOCK_TOLERANCE = timedelta(hours=1)
@@ -59,16 +62,16 @@ class SchedulePlan:
 
 def decide_schedule(view: ScheduleView) -> SchedulePlan:
     """Return the next step for a schedule. The same view always gives the same plan."""
-    status = view.status.model_copy(deep=True)
+    status = without_future_times(view.status, view.now).model_copy(deep=True)
     # A recreated CCFBackup without a copy is neither an unfinished backup nor a failure of this schedule.
     gone = [one for one in view.backups if reason_of(one.status, BackupCondition.COMPLETE) == BackupReason.GONE]
     view = replace(view, backups=tuple(one for one in view.backups if not awaits_adoption(one.status)))
     # A backup from the future would pass for the latest, and make newer VolumeSnapshots expire.
-    delete = outdated(view.spec, [one for one in view.backups if not _is_in_future(one.scheduled_at, view.now)])
+    delete = outdated(view.spec, [one for one in view.backups if not _is_misdated(one.scheduled_at, view.now)])
     deleted = {one.name for one in delete}
     remaining = [one for one in view.backups if one.name not in deleted]
     status.verified = _newest_verified(remaining)
-    status.last_success = last_success(status.last_success, [*remaining, *gone])
+    status.last_success = _last_past_success(view, [*remaining, *gone])
     status.next_at = None
     problems = [*_clock_problems(view), *backup_problems(remaining, view.now)]
     if not view.network_exists and all(one.reason != BackupReason.NO_NETWORK for one in problems):
@@ -114,6 +117,8 @@ def _advance(status: CCFBackupScheduleStatus, view: ScheduleView, timetable: Tim
 
     If several times were missed, only the latest gets a catch-up backup.
     """
+    if status.last_scheduled_at is None and is_in_future(view.created_at, view.now):
+        status.last_scheduled_at = view.now
     since = status.last_scheduled_at or view.created_at
     due = timetable.last_due(since, view.now)
     status.next_at = timetable.next_due(due or since)
@@ -129,21 +134,29 @@ def _advance(status: CCFBackupScheduleStatus, view: ScheduleView, timetable: Tim
     return None if any(one.name == name for one in view.backups) else name
 
 
-def _is_in_future(time: datetime | None, now: datetime) -> bool:
-    return time is not None and time > now + _CLOCK_TOLERANCE
+def _is_misdated(time: datetime | None, now: datetime) -> bool:
+    return is_in_future(time, now, _CLOCK_TOLERANCE)
+
+
+def _last_past_success(view: ScheduleView, backups: list[BackupRecord]) -> SuccessfulBackup | None:
+    """Return the last success. One from the future would keep the schedule from becoming overdue."""
+    recorded = view.status.last_success
+    if recorded is not None and _is_misdated(recorded.scheduled_at, view.now):
+        recorded = None
+    return last_success(recorded, [one for one in backups if not _is_misdated(one.time, view.now)])
 
 
 def _clock_problems(view: ScheduleView) -> list[Problem]:
-    """Report a scheduled time in the future. Until that time, the schedule cannot become overdue."""
+    """Report a scheduled time in the future. Its backup would take the place of the one that is due then."""
     success = view.status.last_success
     recorded = (view.status.last_scheduled_at, success.scheduled_at if success is not None else None)
     latest = max(filter(None, (*recorded, *(one.scheduled_at for one in view.backups))), default=view.now)
-    if not _is_in_future(latest, view.now):
+    if not _is_misdated(latest, view.now):
         return []
     message = (
         f"Backups may be missing, because one was already created for {latest:{_TIME}}, which is in the future. Check "
         "the clock of the operator's Kubernetes node. If it is correct now, delete the CCFBackups with a future time "
-        "in their names, and then recreate the schedule."
+        "in their names."
     )
     return [Problem(Failure.CLOCK_SKEW, message)]
 

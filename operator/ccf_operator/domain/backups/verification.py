@@ -14,6 +14,7 @@ from ccf_operator.domain.backups.sources import SERVING
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod
 from ccf_operator.domain.helper_pods.policy import BACKUP_BACKOFF, Kind
 from ccf_operator.model import names
+from ccf_operator.model.clock_skew import is_in_future
 
 
 def is_verification_pending(spec: CCFBackupSpec, status: CCFBackupStatus, request: str | None) -> bool:
@@ -45,7 +46,10 @@ def verification_due_at(
         return last.ended_at + BACKUP_BACKOFF.delay(last.failures)
     if _is_newly_adopted(status):
         return now
-    return (status.verified_at or status.completed_at) + spec.verify_interval if spec.verify_interval else None
+    if not spec.verify_interval:
+        return None
+    checked_at = status.verified_at or status.completed_at
+    return now if is_in_future(checked_at, now) else checked_at + spec.verify_interval
 
 
 def decide_verification(view: BackupView) -> BackupPlan:

@@ -88,7 +88,7 @@ def updated_continuation(context: ReadOnlyContext, volume: VolumeRecord) -> str 
     lossless = takewhile(lambda past: not (past.approval and past.approval.possible_loss), status.history)
     recoveries = [past for past in lossless if past.result is AttemptResult.SUCCEEDED]
     listed = next((count for count, past in enumerate(recoveries, 1) if volume.name in past.candidates), None)
-    is_proven = listed == missed and recoveries[0].timeline.open_at == status.service.opened_at
+    is_proven = listed == missed and recoveries[0].ended_at == status.service.opened_at
     return status.service.public_key if is_proven else volume.continued_by
 
 

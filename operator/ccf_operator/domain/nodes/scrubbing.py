@@ -39,16 +39,14 @@ from ccf_operator.domain.nodes.volume_use import (
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.model import labels, names
+from ccf_operator.model.clock_skew import SCRUB_SKEW
 from ccf_operator.model.quantities import to_bytes
 from ccf_operator.model.txid import TxID
 
 _KINDS = (Kind.SCRUBBER, Kind.SPARE_SCRUBBER)
 
-MAX_CLOCK_SKEW = timedelta(minutes=5)
-"""How far a Kubernetes node's clock may be off before it counts as wrong. Kerberos uses the same limit.
-
-The clock matters because CCF checks certificates, tokens and proposals against it (CCF facts §14.6).
-"""
+ASSUMED_DURATION = timedelta(minutes=1)
+"""The duration of a scrub that ended early at an unknown time. It must be less than `SCRUB_SKEW`."""
 
 MIN_INTERVAL = timedelta(minutes=10)
 """The minimum time between two scrubs of a volume, unless its ledger grows quickly (see `backlog_seqno`)."""
@@ -84,7 +82,7 @@ def new_ledger_checks(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, 
         ended = outcome.exit
         finished_at = ended.finished_at if ended is not None else None
         skew = _clock_skew(finished_at, pod.created_at, context.now) if finished_at is not None else None
-        at = pod.created_at if skew is not None else finished_at or outcome.deadline or context.now
+        at = pod.created_at if skew is not None else finished_at or _assumed_end(pod, outcome)
         if volume.check is not None and volume.check.at >= at:
             continue
         report = parse_report(ended.message) if ended is not None else None
@@ -549,6 +547,13 @@ def _updated_check(
     )
 
 
+def _assumed_end(pod: PodView, outcome: Outcome) -> datetime:
+    """Return a time for a scrub without a reported end. It is the same in each reconcile, so the scrub counts once."""
+    if outcome.missed_deadline and outcome.deadline is not None:
+        return outcome.deadline
+    return pod.created_at + ASSUMED_DURATION
+
+
 def _clock_skew(reported: datetime, not_before: datetime, not_after: datetime) -> int | None:
     """Return the least number of seconds by which a kubelet's clock is ahead (negative: behind), or None if tolerable.
 
@@ -556,4 +561,4 @@ def _clock_skew(reported: datetime, not_before: datetime, not_after: datetime) -
     `not_before` and `not_after`. The skew is the distance of `reported` from that range.
     """
     skew = reported - min(max(reported, not_before), not_after)
-    return round(skew.total_seconds()) if abs(skew) > MAX_CLOCK_SKEW else None
+    return round(skew.total_seconds()) if abs(skew) > SCRUB_SKEW else None

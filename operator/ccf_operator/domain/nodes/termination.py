@@ -93,11 +93,16 @@ def prove_node_termination(
     ended = _staging_failed(pod, now) or _never_bound(pod, now) or _rejected(pod, now)
     if ended is None:
         return machine_proof
-    had_gap = watched_since is None or watched_since > record.planned_at
+    had_gap = not is_watched_throughout(record, watched_since)
     waited = machine_proof is None and _was_stopped_waiting(record) and _is_reported_waiting(pod)
     only_staged = pod.is_staging and ended.never_ran is not NeverRan.STAGE_FAILED
     ended = ended.model_copy(update={"unseen": had_gap and _may_hide_a_start(ended) and not (waited or only_staged)})
     return machine_proof if ended.unseen and machine_proof is not None else ended
+
+
+def is_watched_throughout(record: NodeRecord, watched_since: datetime | None) -> bool:
+    """Return whether the watch began before the node was planned. That is unknown after a clock was set back."""
+    return watched_since is not None and record.first_planned_at is None and watched_since <= record.planned_at
 
 
 def _was_removed_unscheduled(record: NodeRecord) -> bool:

@@ -305,7 +305,9 @@ def snapshot_that_joiners_lack(failures: JoinFailures | None, attempt: Attempt) 
     any time. Only an administrator may abort it (rules 13 and 15 in docs/development/recovery-rules.md).
     """
     winner = attempt.winner
-    if winner is None or failures is None or not failures.no_snapshot or failures.last_at < winner.chosen_at:
+    if winner is None or failures is None or not failures.no_snapshot:
+        return None
+    if failures.last_at < (attempt.timeline.chosen_at or winner.chosen_at):
         return None
     return next((one.snapshot for one in attempt.candidates if one.node == winner.node), None)
 

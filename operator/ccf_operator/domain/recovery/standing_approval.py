@@ -155,7 +155,10 @@ def _judge_unread_volumes(
         return NotCovered("The service of an earlier attempt may have been opened, so the possible loss has no limit.")
     window, rpo = loss_window(context), standing.out_of_service.rpo
     if window is None:
-        return NotCovered("The operator has not confirmed the service's latest commit since outOfService was set.")
+        return NotCovered(
+            "The operator has not confirmed the service's latest commit since outOfService was set, or since its "
+            "clock was set back."
+        )
     missing = f"The transactions of up to {ceil(window.total_seconds())}s can be missing"
     if window > rpo:
         return NotCovered(f"{missing}, which exceeds the RPO of {rpo}.")

@@ -182,3 +182,10 @@ def test_status_reports_if_a_cron_job_would_run_on_other_days(schedule, next_day
     message = status.condition("Scheduled").message
     assert (status.next_at.day, bool(message)) == (next_day, bool(difference))
     assert difference in message
+
+
+def test_backups_continue_after_the_clock_was_set_back():
+    before = decide_schedule(view(backup(9000), now=hour(9000.1))).status
+    corrected = decide_schedule(view(backup(9000), status=before, now=hour(12.5))).status
+    assert corrected.last_success is None
+    assert decide_schedule(view(backup(9000), status=corrected, now=hour(13))).make == name_at(13)

@@ -33,6 +33,7 @@ def run_verification(status: CCFBackupStatus, report: BackupReport, now: float =
     [
         ({}, None, WEEK - 1, False),
         ({}, None, WEEK, True),
+        ({}, None, -WEEK, True),
         ({}, "now", 1, True),
         ({"verify_interval": "1h"}, None, 3600, True),
         ({"verify_interval": "0s"}, None, 9 * WEEK, False),
@@ -100,3 +101,10 @@ def test_verifier_that_cannot_start_is_reported_and_the_backup_stays_complete(wo
 def test_only_periodic_verification_waits_for_a_recovery_or_another_verification(busy: dict[str, Any]) -> None:
     assert decide(completed_backup(), now=WEEK, **busy).create is None
     assert decide(completed_backup(), now=WEEK, verify_request="now", **busy).create is not None
+
+
+def test_retry_delay_restarts_after_the_clock_was_set_back() -> None:
+    failed = run_verification(completed_backup(), BackupReport(problem="timed out")).status
+    corrected = decide(failed, now=100).status
+    assert decide(corrected, now=129).create is None
+    assert decide(corrected, now=130).create is not None

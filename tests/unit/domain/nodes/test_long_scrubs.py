@@ -49,6 +49,7 @@ def test_interrupted_scrub_keeps_the_earlier_result(fault):
     assert volumes_with_snapshots(ctx.status) == ["v-a", "v-b"]
     found = ctx.status.volumes[0].check
     assert found == earlier.model_copy(update={"at": found.at, "interruptions": 1})
+    assert found.at <= ctx.now
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,1 @@
+"""Handles stored timestamps that lie in the future, as they do after a clock is set back."""

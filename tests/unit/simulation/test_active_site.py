@@ -23,7 +23,7 @@ from ccf_operator.domain.effects import RunArchivePod
 from ccf_operator.domain.governance.endpoint import service_for_members
 from unit.simulation.archive_pods import read_ledger
 from unit.simulation.bucket_model import Bucket, Connection
-from unit.simulation.running_service import backups, wait
+from unit.simulation.running_service import backups, run_for, wait
 from unit.simulation.scenarios import has_winner, is_awaiting_members, kill, reconcile_until
 from unit.simulation.site_history import Site, active_site
 
@@ -92,6 +92,22 @@ def test_recovery_claims_before_and_after_its_choice_and_archives_the_recovered_
     assert_reopens(site)
     assert (head_of(site).ownership.epoch, head_of(site).service) == (epoch + 2, site.status.service.public_key)
     assert [pod.task for pod in site.archive_pods.values()] == [Task.ARCHIVE]
+
+
+@pytest.mark.parametrize("fault", ["outage", "hanging pod"])
+def test_stuck_quorum_is_fenced_only_once_the_archive_can_be_claimed(fault):
+    site = running(fenceStuckQuorumAfter="1m")
+    site.watch()
+    site.connection.is_down = fault == "outage"
+    site.paused_tasks = {Task.CLAIM} if fault == "hanging pod" else set()
+    hung, crashed = backups(site)
+    hung.frozen = True
+    site.kill(crashed.pod)
+    run_for(site, 180)
+    assert site.status.attempt is None
+
+    site.connection.is_down, site.paused_tasks = False, set()
+    reconcile_until(site, lambda: decide(site.observe()).status.attempt is not None)
 
 
 @pytest.mark.parametrize("fault", ["outage", "hanging pod", "refused pod"])

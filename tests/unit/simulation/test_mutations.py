@@ -25,6 +25,7 @@ from ccf_operator.api.decision import Action
 from ccf_operator.api.durability import Durability
 from ccf_operator.api.node_status import Command, Ended, LedgerHistory, TerminationEvidence
 from ccf_operator.api.service_status import HighWaterMark
+from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.ccf.ledger import branches
 from ccf_operator.ccf.ledger.branches import Joined
 from ccf_operator.ccf.ledger.checkpoints import NOTHING, SAMPLE, VerifiedLedger
@@ -2113,6 +2114,165 @@ MUTATIONS = (
         lambda _claim: None,
         UnitTest("simulation.test_restore_drill", "test_later_network_cannot_adopt_the_copy"),
     ),
+    Mutation(
+        38,
+        "a node is replaced although only the operator has lost it",
+        "domain.quorum.absence.is_lost",
+        lambda _ack: True,
+        UnitTest(
+            "simulation.test_hung_nodes", "test_node_that_only_the_operator_cannot_reach_is_kept", {"is_busy": False}
+        ),
+    ),
+    Mutation(
+        38,
+        "a node that the primary has lost counts as working",
+        "domain.quorum.absence.is_lost",
+        lambda _ack: False,
+        UnitTest(
+            "simulation.test_hung_nodes",
+            "test_failed_node_is_replaced_after_five_minutes",
+            {"fault": "one-way loss", "of_primary": False},
+        ),
+    ),
+    Mutation(
+        38,
+        "a node is replaced without a reliable quorum",
+        "domain.quorum.node_verdict.has_reliable_quorum",
+        lambda *_: True,
+        UnitTest("simulation.test_hung_nodes", "test_nothing_is_replaced_while_the_others_are_no_reliable_quorum"),
+    ),
+    Mutation(
+        38,
+        "a node that never caught up is replaced on a timer",
+        "domain.rollout.unhealthy_nodes.tolerated_absence",
+        lambda *_: timedelta(minutes=5),
+        UnitTest("simulation.test_hung_nodes", "test_joiner_that_loads_a_snapshot_for_long_is_kept"),
+    ),
+    Mutation(
+        38,
+        "failed nodes are replaced in a loop",
+        "domain.rollout.unhealthy_nodes.is_recent_replacement",
+        lambda *_: False,
+        UnitTest("simulation.test_hung_nodes", "test_replacement_that_also_hangs_is_not_replaced_in_a_loop"),
+    ),
+    Mutation(
+        38,
+        "a replacement stops after the removal was proposed",
+        "domain.rollout.revisions.is_proposed_as_unhealthy",
+        lambda *_: False,
+        UnitTest("simulation.test_hung_nodes", "test_replacement_finishes_if_the_node_returns_after_the_proposal"),
+    ),
+    Mutation(
+        38,
+        "a failed node leaves first although the cluster has room",
+        "domain.rollout.failed_nodes.must_leave_first",
+        lambda *_: True,
+        UnitTest("simulation.test_hung_nodes", "test_node_that_returns_before_its_removal_is_proposed_is_kept"),
+    ),
+    Mutation(
+        39,
+        "a removed node counts as terminated for its volume",
+        "api.status.NetworkStatus.live_nodes",
+        lambda status: (it for it in status.nodes if it.ended is None and not status.is_removed(it)),
+        UnitTest("simulation.test_hung_nodes", "test_recovery_starts_no_joiner_on_the_volume_of_a_removed_node"),
+    ),
+    Mutation(
+        39,
+        "a node is disregarded although a configuration contains it",
+        "api.status.NetworkStatus.relevant_node_ids",
+        lambda _status: set(),
+        UnitTest(
+            "api.test_removed_nodes",
+            "test_retired_node_counts_while_a_configuration_contains_it",
+            {"where": "discovered"},
+        ),
+    ),
+    Mutation(
+        39,
+        "a removed node holds up a recovery",
+        "api.status.NetworkStatus.is_removed",
+        lambda *_: False,
+        UnitTest("simulation.test_hung_nodes", "test_removed_node_does_not_delay_a_later_recovery", {"returns": True}),
+    ),
+    Mutation(
+        40,
+        "a silent majority counts as a stuck quorum",
+        "domain.quorum.stuck_quorum.is_quorum_stuck",
+        lambda _context, observed: observed.primary is None,
+        UnitTest("simulation.test_stuck_quorum", "test_silent_majority_that_commits_is_not_fenced"),
+    ),
+    Mutation(
+        40,
+        "a network outage is fenced",
+        "domain.quorum.stuck_quorum.depends_on_silent_nodes",
+        lambda *_: True,
+        UnitTest(
+            "simulation.test_stuck_quorum",
+            "test_network_outage_is_not_fenced_while_a_majority_responds",
+            {"third": "crashed"},
+        ),
+    ),
+    Mutation(
+        40,
+        "a silent joiner is ignored",
+        "domain.quorum.stuck_quorum.may_have_unknown_voters",
+        lambda *_: False,
+        UnitTest("simulation.test_stuck_quorum", "test_nothing_is_fenced_while_a_silent_joiner_may_have_been_trusted"),
+    ),
+    Mutation(
+        40,
+        "a commit does not restart the wait",
+        "domain.quorum.stuck_quorum.has_committed",
+        lambda *_: False,
+        UnitTest("simulation.test_stuck_quorum", "test_commit_between_two_reconciles_restarts_the_wait"),
+    ),
+    Mutation(
+        40,
+        "unwatched time counts",
+        "domain.quorum.stuck_quorum.was_watched",
+        lambda *_: True,
+        UnitTest("simulation.test_stuck_quorum", "test_time_that_the_operator_did_not_watch_does_not_count"),
+    ),
+    Mutation(
+        40,
+        "the operator does not wait",
+        "domain.decisions.timed_fencing.is_wait_over",
+        lambda _context: True,
+        UnitTest("simulation.test_stuck_quorum", "test_service_continues_if_the_hang_ends_before_the_wait"),
+    ),
+    Mutation(
+        40,
+        "the survivor is fenced although a loss is possible",
+        "domain.decisions.timed_fencing.ledger_obstacle",
+        lambda _context: None,
+        UnitTest(
+            "simulation.test_stuck_quorum",
+            "test_nothing_is_fenced_unless_the_ledger_of_the_crashed_node_is_usable",
+            {"obstacle": "own VM"},
+        ),
+    ),
+    Mutation(
+        40,
+        "the survivor is fenced in Manual mode",
+        "domain.decisions.timed_fencing.policy_obstacle",
+        lambda _context: None,
+        UnitTest(
+            "simulation.test_stuck_quorum",
+            "test_administrator_decides_unless_the_spec_allows_fencing",
+            {"recovery": {"mode": RecoveryMode.MANUAL}},
+        ),
+    ),
+    Mutation(
+        40,
+        "a site is fenced before it has checked its archive",
+        "domain.decisions.timed_fencing.is_archive_checked",
+        lambda _context: True,
+        UnitTest(
+            "simulation.test_active_site",
+            "test_stuck_quorum_is_fenced_only_once_the_archive_can_be_claimed",
+            {"fault": "hanging pod"},
+        ),
+    ),
 )
 
 
@@ -2136,9 +2296,10 @@ def test_every_decision_rule_has_an_invariant_or_a_listed_exception() -> None:
 
     The Kubernetes model checks rule 3 when a candidate starts. Rules 19 to 21 do not apply to decisions. Rule 23 needs
     failing nodes, and rules 24 to 27 need long ledgers. Rules 28, 29 and 32 have their own histories, with faulty
-    endpoints, zones and foreign nodes. Rules 33 to 36 need an archive, and rule 37 needs a drill.
+    endpoints, zones and foreign nodes. Rules 33 to 36 need an archive, and rule 37 needs a drill. The histories with
+    hangs check rules 38 to 40.
     """
-    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, 32, 33, 34, 35, 36, 37} == RULES
+    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, 32, 33, 34, 35, 36, 37, 38, 39, 40} == RULES
 
 
 def test_no_effect_deletes_a_volume() -> None:

@@ -64,6 +64,7 @@ TIME_FIELDS: Mapping[str, TimeRole] = {
     "LedgerCheck.at": TimeRole.SCRUB_WAIT,
     "LedgerCheck.whole_at": TimeRole.EVIDENCE,
     "NetworkStatus.phase_since": TimeRole.WAIT,
+    "NodeAbsence.since": TimeRole.WAIT,
     "NodeMove.started_at": TimeRole.WAIT,
     "NodeRecord.certificate_expires_at": TimeRole.FIXED,
     "NodeRecord.first_planned_at": TimeRole.FIXED,
@@ -99,6 +100,7 @@ TIME_FIELDS: Mapping[str, TimeRole] = {
     "StagedDiskSpace.at": TimeRole.WAIT,
     "Start.at": TimeRole.FIXED,
     "Start.ending_since": TimeRole.WAIT,
+    "StuckQuorum.since": TimeRole.WAIT,
     "SuccessfulBackup.completed_at": TimeRole.FIXED,
     "SuccessfulBackup.scheduled_at": TimeRole.FIXED,  # `decide_schedule` does not rely on a future time.
     "Timeline.accepted_at": TimeRole.WAIT,

@@ -44,14 +44,15 @@ def with_stuck_quorum(context: ReadOnlyContext, loss: QuorumLoss) -> QuorumLoss:
         "The responding nodes have had no quorum for the time in spec.recovery.fenceStuckQuorumAfter, so the operator "
         "no longer waits for the unresponsive ones."
     )
-    if _is_wait_over(context) and fencing_obstacle(context) is None and _is_archive_checked(context):
+    if is_wait_over(context) and fencing_obstacle(context) is None and is_archive_checked(context):
         return QuorumLoss(False, why, Deadlock.CONFIRMED)
     if any(is_being_fenced(context, record) for record in leaderless_nodes(context)):
         return QuorumLoss(False, why, Deadlock.EXPECTED)
     return loss
 
 
-def _is_wait_over(context: ReadOnlyContext) -> bool:
+def is_wait_over(context: ReadOnlyContext) -> bool:
+    """Return whether the quorum has been stuck for long enough, and no slow answer is still awaited."""
     stuck, wait = context.status.quorum.stuck, context.spec.recovery.fence_stuck_quorum_after
     if stuck is None or wait is None:
         return False
@@ -63,8 +64,8 @@ def _is_wait_over(context: ReadOnlyContext) -> bool:
 def fencing_obstacle(context: ReadOnlyContext) -> str | None:
     """Return why the operator leaves a stuck quorum to an administrator, or None if it knows no reason."""
     return (
-        _policy_obstacle(context)
-        or _ledger_obstacle(context)
+        policy_obstacle(context)
+        or ledger_obstacle(context)
         or start_recovery.obstacle(context)
         or _pod_obstacle(context)
         or _archive_obstacle(context)
@@ -72,7 +73,8 @@ def fencing_obstacle(context: ReadOnlyContext) -> str | None:
     )
 
 
-def _policy_obstacle(context: ReadOnlyContext) -> str | None:
+def policy_obstacle(context: ReadOnlyContext) -> str | None:
+    """Return why the spec or the state of the network leaves a recovery to an administrator, or None."""
     recovery, status = context.spec.recovery, context.status
     if recovery.fence_stuck_quorum_after is None:
         return "The field spec.recovery.fenceStuckQuorumAfter is not set."
@@ -87,7 +89,7 @@ def _policy_obstacle(context: ReadOnlyContext) -> str | None:
     return None
 
 
-def _ledger_obstacle(context: ReadOnlyContext) -> str | None:
+def ledger_obstacle(context: ReadOnlyContext) -> str | None:
     """Return an obstacle unless the ledgers of the terminated and responding nodes overlap every quorum."""
     known = context.status.configuration
     assert known is not None
@@ -148,7 +150,7 @@ def _archive_obstacle(context: ReadOnlyContext) -> str | None:
     return archive_claim_obstacle(context) or (f"The archive cannot be claimed: {failure}" if failure else None)
 
 
-def _is_archive_checked(context: ReadOnlyContext) -> bool:
+def is_archive_checked(context: ReadOnlyContext) -> bool:
     """Return whether a site has just found that it still owns its archive. Other networks need no claim."""
     attempt = context.status.attempt
     if site_name(context) is None:

@@ -92,7 +92,8 @@ def _place(observation: Observation, record: NodeRecord, key: str) -> str | None
 def _free_room(observation: Observation, voters: Sequence[NodeRecord], key: str) -> Counter[str]:
     """Count in each domain how many more nodes it could take. Free CPU and memory are unknown and do not count."""
     is_apart = observation.spec.pods.host_spread is Spread.REQUIRED
-    taken = {_place(observation, record, HOSTNAME) for record in voters} if is_apart else set()
+    absent = [record for record in observation.status.live_nodes() if record.absence is not None]
+    taken = {_place(observation, record, HOSTNAME) for record in (*voters, *absent)} if is_apart else set()
     hosts = nodes_per_domain(host.domain(key) for host in schedulable_hosts(observation) if host.name not in taken)
     return hosts if is_apart else Counter(dict.fromkeys(hosts, observation.spec.nodes))
 

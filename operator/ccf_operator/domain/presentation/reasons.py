@@ -254,10 +254,9 @@ MEANINGS: tuple[Meaning, ...] = (
         Reason.NODES_SILENT,
         (Phase.DEGRADED,),
         Health.WORKS,
-        "A minority of the nodes does not answer, but the service still has a quorum. The operator does not replace "
-        "them, because they may still be running.",
-        "If the kubelets report the nodes as running, check the network. Otherwise, check their Kubernetes nodes. "
-        "`nextStep` has the commands.",
+        "A minority of the nodes does not answer or takes no part, but the service still has a quorum. The operator "
+        "replaces a node that has taken no part for `spec.rollout.replaceUnresponsiveAfter`.",
+        "Follow `nextStep`, which names the likely cause and has the commands.",
         runbook=Runbook.NODES_UNREACHABLE,
     ),
     Meaning(

@@ -39,20 +39,21 @@ def _cause(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) 
     ack = observed.ack_of(record.node_id)
     answers = context.answers(record)
     if answers is None or answers.consensus is None or answers.network is None:
-        is_confirmed = _is_lost(ack) or is_behind(context, observed, record.node_id)
+        is_confirmed = is_lost(ack) or is_behind(context, observed, record.node_id)
         return cause_of_silence(context, record) if is_confirmed else None
     if not follows_primary(observed, record):
         return AbsenceCause.REJECTS_ENTRIES if replies_to_primary(observed, record) else AbsenceCause.DISCONNECTED
     # An election resets the acknowledgements, so a new primary's are recent even if it has never heard the node.
     is_still_unheard = record.absence is not None and ack is not None and ack.seqno == 0
-    if _is_lost(ack) or is_still_unheard:
+    if is_lost(ack) or is_still_unheard:
         return AbsenceCause.DISCONNECTED
     pod = context.pod(record)
     # A rollout replaces a disrupted pod without a wait.
     return AbsenceCause.TERMINATING if pod is not None and pod.deleting and not pod.disruption else None
 
 
-def _is_lost(ack: Ack | None) -> bool:
+def is_lost(ack: Ack | None) -> bool:
+    """Return whether the primary has had no reply from a node for `UNHEARD_MS`."""
     return ack is not None and ack.last_received_ms >= UNHEARD_MS
 
 
@@ -79,7 +80,7 @@ def _continued(context: ReadOnlyContext, observed: ServiceView, record: NodeReco
     if before is not None and cause is AbsenceCause.TERMINATING:
         return before.model_copy(update={"cause": cause})  # A deletion cannot be undone, so progress does not matter.
     if before is None or ack.seqno > before.acknowledged:
-        since = context.now - FAILED_AFTER if _is_lost(ack) else context.now
+        since = context.now - FAILED_AFTER if is_lost(ack) else context.now
         return NodeAbsence(cause=cause, since=since, acknowledged=ack.seqno)
     since = before.since
     if not is_behind(context, observed, record.node_id):

@@ -32,7 +32,7 @@ def is_quorum_stuck(context: ReadOnlyContext, observed: ServiceView) -> bool:
         return False
     voters = frozenset(known.nodes).union(*known.pending)
     leaderless = {id_or_name(record) for record in leaderless_nodes(context)}
-    if not _depends_on_silent_nodes(context, known, leaderless) or _may_have_unknown_voters(context, voters):
+    if not depends_on_silent_nodes(context, known, leaderless) or may_have_unknown_voters(context, voters):
         return False
     outside_a_quorum = leaderless | terminated_nodes(context.status.nodes)
     return judge_loss(possibly_active(context, observed, known), outside_a_quorum, observed.testimonies()).proven
@@ -56,14 +56,14 @@ def _reports_no_primary(context: ReadOnlyContext, record: NodeRecord) -> bool:
     return is_active and consensus.primary_id is None and consensus.leadership in NOT_PRIMARY
 
 
-def _depends_on_silent_nodes(context: ReadOnlyContext, known: Configuration, leaderless: Set[str]) -> bool:
+def depends_on_silent_nodes(context: ReadOnlyContext, known: Configuration, leaderless: Set[str]) -> bool:
     """Return whether the responding nodes are too few for a quorum. Otherwise, the service heals with its network."""
     silent = {id_or_name(record) for record in nodes_without_answer(context)} - leaderless
     configurations = map(frozenset, (known.nodes, *known.pending))
     return any(nodes & silent and len(nodes & leaderless) < majority(len(nodes)) for nodes in configurations)
 
 
-def _may_have_unknown_voters(context: ReadOnlyContext, voters: Set[str]) -> bool:
+def may_have_unknown_voters(context: ReadOnlyContext, voters: Set[str]) -> bool:
     """Return whether a voter has no record, or an unresponsive joiner may have replaced a voter unobserved."""
     if any(context.status.by_node_id(node) is None for node in voters):
         return True
@@ -80,17 +80,19 @@ def updated_stuck_quorum(context: ReadOnlyContext, observed: ServiceView) -> Stu
     if context.spec.recovery.fence_stuck_quorum_after is None or not is_quorum_stuck(context, observed):
         return None
     before, commit = context.status.quorum.stuck, observed.commit()
-    if before is None or _has_committed(context, observed, before) or not _was_watched(context, before.since):
+    if before is None or has_committed(context, observed, before) or not was_watched(context, before.since):
         return StuckQuorum(since=context.now, commit=commit)
     return before
 
 
-def _has_committed(context: ReadOnlyContext, observed: ServiceView, stuck: StuckQuorum) -> bool:
+def has_committed(context: ReadOnlyContext, observed: ServiceView, stuck: StuckQuorum) -> bool:
+    """Return whether a node has reported a commit since the wait began, even between two reconciles."""
     return (
         observed.commit() != stuck.commit or raised_high_water_mark(context, observed) != context.status.high_water_mark
     )
 
 
-def _was_watched(context: ReadOnlyContext, since: datetime) -> bool:
+def was_watched(context: ReadOnlyContext, since: datetime) -> bool:
+    """Return whether this operator has watched the network without a gap since that time."""
     watched_since = context.observation.watched_since
     return watched_since is not None and watched_since - _STORED_PRECISION <= since <= context.now

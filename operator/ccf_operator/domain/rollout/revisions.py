@@ -82,7 +82,7 @@ def replacement_cause(
         return ReplacementCause.ABSENT
     if is_worth_replacing(context, record):
         return ReplacementCause.UNHEALTHY
-    if _is_proposed_as_unhealthy(context, record):
+    if is_proposed_as_unhealthy(context, record):
         return ReplacementCause.REMOVAL_PROPOSED
     if drained_machine(context.observation.machines, record) is not None:
         return ReplacementCause.DRAINED
@@ -102,7 +102,7 @@ def replacement_cause(
     return None
 
 
-def _is_proposed_as_unhealthy(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def is_proposed_as_unhealthy(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Return whether the current rollout found a node unhealthy or absent, and a member has proposed its removal."""
     rollout, governance = context.status.rollout, context.observation.governance
     if rollout is None or rollout.phase is RolloutPhase.COMPLETE or record.name not in rollout.unhealthy_nodes:

@@ -99,7 +99,7 @@ def is_worth_replacing(context: ReadOnlyContext, record: NodeRecord) -> bool:
     If the node itself replaced an unhealthy node, the cause is probably elsewhere, so it stays for
     `REPLACE_AGAIN_AFTER`.
     """
-    return is_unhealthy_for_long(context, record) and not _is_recent_replacement(context, record)
+    return is_unhealthy_for_long(context, record) and not is_recent_replacement(context, record)
 
 
 def tolerated_absence(context: ReadOnlyContext, record: NodeRecord) -> Duration | Kept:
@@ -110,7 +110,7 @@ def tolerated_absence(context: ReadOnlyContext, record: NodeRecord) -> Duration 
         return Kept.TURNED_OFF
     if record.joined_at is None:
         return Kept.NEVER_CAUGHT_UP
-    if record.absence.since - record.joined_at < PROVEN_AFTER and _is_recent_replacement(context, record):
+    if record.absence.since - record.joined_at < PROVEN_AFTER and is_recent_replacement(context, record):
         return Kept.REPLACEMENT_FAILED
     return wait or ABSENT_REPLACED_AFTER
 
@@ -125,7 +125,7 @@ def is_absent_for_long(context: ReadOnlyContext, record: NodeRecord) -> bool:
     return not isinstance(wait, Kept) and context.now - record.absence.since >= wait
 
 
-def _is_recent_replacement(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def is_recent_replacement(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Return whether a node may have replaced an unhealthy or failed one within `REPLACE_AGAIN_AFTER`."""
     last = context.status.rollout
     if last is None or not last.unhealthy_nodes or record.name in last.unhealthy_nodes:

@@ -10,6 +10,7 @@ from ccf_operator.api.service_status import QuorumStatus, Verdict
 from ccf_operator.ccf.node_responses import Ack, NodeRow
 from ccf_operator.cli.governance.node_changes import node_changes
 from ccf_operator.domain.membership.abandoned_rows import abandoned_rows
+from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.nodes.ownership import is_own_node
 from ccf_operator.domain.presentation.service_summary import nodes_silent
 from ccf_operator.domain.quorum.service import RECENT_ACK_MS
@@ -76,7 +77,9 @@ def test_only_own_nodes_are_spare_and_the_one_without_a_pod_is_removed_first(nam
 @pytest.mark.parametrize(("name", "is_suggested"), [(LOST, True), ("manual", False), (None, False)])
 def test_the_next_step_suggests_removing_only_an_own_node(name, is_suggested) -> None:
     ctx = observe(name)
-    assert (f"remove_node {node_id('x')}" in nodes_silent(ctx, view(ctx)).next_step) is is_suggested
+    assert (
+        f"remove_node {node_id('x')}" in nodes_silent(ctx, view(ctx), MembershipChanges()).next_step
+    ) is is_suggested
 
 
 def test_the_trust_command_removes_no_node_without_a_record() -> None:

@@ -7,13 +7,14 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.api.node_status import Command
+from ccf_operator.api.node_status import Command, Silence, UnresponsiveCause
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.service_status import QuorumStatus, Verdict
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import Ack, NodeAnswers, NodeRow
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.scaling import MembershipChanges
+from ccf_operator.domain.observation import SyncReport
 from ccf_operator.domain.quorum.unheard_by_primary import nodes_unheard_by_primary
 from ccf_operator.domain.quorum.verdict import judge_quorum, judge_service_loss
 from ccf_operator.domain.steps.service import update_quorum_records
@@ -110,8 +111,8 @@ def test_node_that_rejects_the_primarys_entries_is_not_a_network_problem(wording
     """In CCF 7.0.0-dev7, an election timeout can leave a backup that permanently rejects the primary's entries."""
     assert not summary_after(20, with_ack_age(0)).next_step
     summary = summary_after(60, with_ack_age(0))
-    assert (summary.required.kind, summary.required.targets) == (ActionKind.END_NODES, ["c"])
-    assert summary.required.command == "kubectl -n default delete pod c"
+    assert (summary.required.kind, summary.required.targets) == (ActionKind.REPLACE_NODES, ["c"])
+    assert summary.required.command == "kubectl ccf replace bank c -n default"
     assert summary.next_step == wording
 
 
@@ -140,31 +141,31 @@ def with_consensus(responses, **fields):
         pytest.param({"nodes": (NODES[0], record("b", joined_at=at(0), stop="Fenced"), NODES[2])}, id="stopped"),
     ],
 )
-def test_no_deletion_is_advised_while_the_quorum_needs_a_leaving_node(ack_age, leaving):
-    assert "delete pod" not in summary_after(60, with_ack_age(ack_age), **leaving).next_step
+def test_no_replacement_is_advised_while_the_quorum_needs_a_leaving_node(ack_age, leaving):
+    assert "ccf replace" not in summary_after(60, with_ack_age(ack_age), **leaving).next_step
 
 
-def test_no_deletion_is_advised_if_neither_backup_acknowledges_entries():
+def test_no_replacement_is_advised_if_neither_backup_acknowledges_entries():
     acks = {node_id("b"): Ack(20, 45_000), node_id("c"): Ack(20, 0)}
-    assert "delete pod" not in summary_after(60, with_consensus(with_ack_age(0), acks=acks)).next_step
+    assert "ccf replace" not in summary_after(60, with_consensus(with_ack_age(0), acks=acks)).next_step
 
 
-def test_no_deletion_is_advised_while_the_quorum_needs_a_foreign_node():
+def test_no_replacement_is_advised_while_the_quorum_needs_a_foreign_node():
     """The replies of a foreign node can be rejections too."""
     responses = with_ack_age(0)
     del responses["b"]
     responses["a"] = replace(responses["a"], nodes=(NodeRow(node_id("b"), "Trusted", False, {"client": "manual:443"}),))
-    assert "delete pod" not in summary_after(60, responses, nodes=(NODES[0], NODES[2])).next_step
+    assert "ccf replace" not in summary_after(60, responses, nodes=(NODES[0], NODES[2])).next_step
 
 
 @pytest.mark.parametrize(("pending", "is_advised"), [([], True), ([config(*"abc", seqno=19)], False)])
-def test_deletion_needs_a_remaining_quorum_in_every_configuration(pending, is_advised):
+def test_replacement_needs_a_remaining_quorum_in_every_configuration(pending, is_advised):
     responses = with_consensus(
         quorum(*"abcde") | {"c": answers("c", configs=[config(*"abcde")])}, configs=(config(*"abcde"), *pending)
     )
     nodes = [record(name, joined_at=at(0)) for name in "abcde"]
     summary = summary_after(60, responses, nodes, members="abcde", pods=pods_with("abcde", deleting=True))
-    assert ("delete pod c" in summary.next_step) is is_advised
+    assert ("ccf replace" in summary.next_step) is is_advised
 
 
 def test_unheard_trusted_joiner_is_reported_as_a_network_problem(wording) -> None:
@@ -175,4 +176,28 @@ def test_unheard_trusted_joiner_is_reported_as_a_network_problem(wording) -> Non
     summary: Summary = summarize(ctx, view(ctx), None, MembershipChanges())
     assert summary.message == wording
     assert "8081" in summary.next_step
+    assert summary.next_step == wording
+
+
+def no_reply(cause=UnresponsiveCause.NO_REPLY):
+    return record("c", joined_at=at(0), silence=Silence(since=at(0), cause=cause))
+
+
+@pytest.mark.parametrize(
+    ("node", "observed", "expected"),
+    [
+        pytest.param(no_reply(), {"syncs": {"c": SyncReport(1)}}, "its process probably hangs", id="process"),
+        pytest.param(no_reply(), {}, "its process or its disk", id="no sync container"),
+        pytest.param(no_reply(), {"syncs": {"c": SyncReport(50)}}, "describe pvc", id="disk"),
+        pytest.param(
+            no_reply(UnresponsiveCause.TIMED_OUT),
+            {"syncs": {"c": SyncReport(50, "No response.")}},
+            "networkpolicy",
+            id="network",
+        ),
+    ],
+)
+def test_next_step_names_the_cause_of_a_silence(node, observed, expected, wording):
+    summary = summary_after(60, with_ack_age(60_000, c=NodeAnswers()), (*NODES[:2], node), **observed)
+    assert expected in summary.next_step
     assert summary.next_step == wording

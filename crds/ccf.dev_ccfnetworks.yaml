@@ -3738,6 +3738,10 @@ spec:
               recoveries:
                 description: Number of disaster recoveries that this network has completed.
                 type: integer
+              failedNodesRemoved:
+                description: Number of nodes that were removed from the service because they had terminated or were unhealthy.
+                  Drains and recoveries do not count. Absent until the first such removal.
+                type: integer
               ccf:
                 description: The CCF release that the network runs. Absent while the version is unknown.
                 type: object
@@ -4080,6 +4084,10 @@ spec:
                     plannedAt:
                       type: string
                       format: date-time
+                    firstPlannedAt:
+                      description: Internal.
+                      type: string
+                      format: date-time
                     podUid:
                       description: Internal.
                       type: string
@@ -4198,9 +4206,14 @@ spec:
                       - reason
                       - since
                     absence:
+                      description: Set while the node takes no part in the service. After 30 seconds, the node counts as failed.
                       type: object
                       properties:
                         cause:
+                          description: 'Likely cause. Hung: the process or its disk hangs. DiskHung: a sync of the ledger
+                            does not finish. HostDown: no working kubelet reports the node as running. Disconnected: the network
+                            fails. RejectsEntries: the node replies to the primary but does not follow it. Terminating: the
+                            node has not exited after its pod was deleted.'
                           type: string
                           enum:
                           - Hung

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import asyncio
+from contextlib import ExitStack
 from typing import Any
 
+import httpx
 import pytest
 
 from contract.sandbox import RunningNode, Sandbox, until
@@ -117,3 +120,37 @@ async def test_governance_is_closed_before_the_certificate_is_committed(sandbox:
     node = await sandbox.start()
     answer = await node.ask("/gov/service/info?api-version=2024-07-01")
     assert (answer.status_code, answer.json()["error"]["code"]) == (404, "FrontendNotOpen")
+
+
+async def test_full_interface_refuses_connections_and_another_reports_it(sandbox: Sandbox) -> None:
+    host = sandbox.new_host()
+    node = await sandbox.start(host=host, network=interfaces(host, max_open_sessions_soft=3, max_open_sessions_hard=5))
+    await sandbox.serving(node)
+
+    async def sessions() -> dict[str, int]:
+        return (await node.get("/node/metrics"))["sessions"]["interfaces"]["primary"]
+
+    async def until_active(count: int) -> None:
+        async def is_reached() -> bool:
+            return (await sessions())["active"] == count
+
+        await until(is_reached)
+
+    with ExitStack() as leaked:
+
+        async def leak(count: int) -> None:
+            for _ in range(count):
+                _, writer = await asyncio.open_connection(host, 8080)
+                leaked.callback(writer.close)
+
+        await until_active(0)
+        await leak(3)
+        refused = await node.ask("/node/commit", interface="primary")
+        assert (refused.status_code, refused.json()["error"]["code"]) == (503, "SessionCapExhausted")
+        await until_active(3)
+        await leak(4)
+        with pytest.raises(httpx.TransportError):
+            await node.ask("/node/commit", interface="primary")
+        assert (await sessions()).items() >= {"active": 5, "peak": 5, "soft_cap": 3, "hard_cap": 5}.items()
+    await until_active(0)
+    assert (await node.ask("/node/commit", interface="primary")).status_code == 200

@@ -275,6 +275,7 @@ class SimulatedNode:
             contexts[interface.authority],
             encrypted=interface.authority != "Unsecured",
             max_sessions=interface.max_sessions_hard,
+            soft_limit=interface.max_sessions_soft,
         )
 
     async def _answer(self, answers: Frontend, request: Request) -> Response:

@@ -6,6 +6,7 @@ import _ssl  # noqa: PLC2701 - links the OpenSSL library that the ssl module use
 import asyncio
 import contextlib
 import ctypes
+import json
 import os
 import socket
 import ssl
@@ -74,16 +75,19 @@ class Listener:
         *,
         encrypted: bool,
         max_sessions: int,
+        soft_limit: int,
     ) -> None:
         self._bind = bind
         self._session = session
         self._context = context
         self._encrypted = encrypted
         self._max_sessions = max_sessions
+        self._soft_limit = soft_limit
         self._socket: socket.socket | None = None
         self._address: Address | None = None
         self._accepting: asyncio.Task[None] | None = None
         self._sessions: set[asyncio.Task[None]] = set()
+        self.active = 0
         self.peak = 0
 
     @property
@@ -91,10 +95,6 @@ class Listener:
         """The bound address, with port 0 resolved. It remains available after the listener closes."""
         assert self._address is not None
         return self._address
-
-    @property
-    def active(self) -> int:
-        return len(self._sessions)
 
     def open(self) -> None:
         """Bind and listen. Raises OSError if the address is taken."""
@@ -126,14 +126,23 @@ class Listener:
             connection, _ = await loop.sock_accept(self._socket)
             task = loop.create_task(self._serve(connection))
             self._sessions.add(task)
-            self.peak = max(self.peak, len(self._sessions))
             task.add_done_callback(self._sessions.discard)
 
     async def _serve(self, connection: socket.socket) -> None:
         context = self._context() if self._encrypted else None
-        if len(self._sessions) > self._max_sessions or (self._encrypted and context is None):
+        if self.active >= self._max_sessions or (self._encrypted and context is None):
             await _refuse(connection)
             return
+        session = _report_busy if self.active >= self._soft_limit else self._session
+        self.active += 1
+        self.peak = max(self.peak, self.active)
+        try:
+            await self._run(session, connection, context)
+        finally:
+            self.active -= 1
+
+    @staticmethod
+    async def _run(session: Session, connection: socket.socket, context: ssl.SSLContext | None) -> None:
         loop = asyncio.get_running_loop()
         reader = asyncio.StreamReader(limit=2**20)
         protocol = asyncio.StreamReaderProtocol(reader)
@@ -145,9 +154,20 @@ class Listener:
             return
         writer = asyncio.StreamWriter(transport, protocol, reader, loop)
         try:
-            await self._session(reader, writer)
+            await session(reader, writer)
         finally:
             transport.abort() if asyncio.current_task().cancelling() else transport.close()  # type: ignore[union-attr]
+
+
+async def _report_busy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    """Answer 503 after the handshake, without waiting for a request."""
+    body = json.dumps({"error": {"code": "SessionCapExhausted", "message": "The interface has too many sessions."}})
+    head = f"HTTP/1.1 503 Service Unavailable\r\ncontent-type: application/json\r\ncontent-length: {len(body)}"
+    writer.write(f"{head}\r\n\r\n{body}".encode())
+    with contextlib.suppress(OSError, TimeoutError):
+        # closing with the request unread would reset the connection instead
+        async with asyncio.timeout(1):
+            await reader.read(65536)
 
 
 async def _refuse(connection: socket.socket) -> None:

@@ -13,7 +13,7 @@ async def _unused(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) ->
 
 
 async def test_closed_listener_keeps_its_address_and_refuses_connections() -> None:
-    listener = Listener(Address("127.0.0.1", 0), _unused, lambda: None, encrypted=False, max_sessions=1)
+    listener = Listener(Address("127.0.0.1", 0), _unused, lambda: None, encrypted=False, max_sessions=2, soft_limit=1)
     listener.open()
     address = listener.address
     listener.close()

@@ -30,6 +30,8 @@ class Reason(StrEnum):
     RUNNING = "Running"
     ROLLING_OUT = "RollingOut"
     ROLLOUT_STOPPED = "RolloutStopped"
+    COMMITS_STALLED = "CommitsStalled"
+    CONNECTION_LIMIT_REACHED = "ConnectionLimitReached"
     NODES_MISSING = "NodesMissing"
     SERVICE_UNAVAILABLE = "ServiceUnavailable"
     NODES_ENDED = "NodesEnded"

@@ -46,6 +46,7 @@ from ccf_operator.api.service_status import (
     ServiceStatus,
 )
 from ccf_operator.api.site_status import Promotion, SiteRole, SiteStatus
+from ccf_operator.api.stall_status import CommitStall, ConnectionStall
 from ccf_operator.api.volume_status import StorageStatus, UnusedClaims, VolumeRecord
 
 
@@ -253,6 +254,12 @@ class NetworkStatus(StatusModel):
     service: ServiceStatus = Field(default_factory=ServiceStatus, description="Identity and state of the CCF service.")
     quorum: QuorumStatus = Field(
         default_factory=QuorumStatus, description="The operator's assessment of the quorum, with its evidence."
+    )
+    commit_stall: Internal[CommitStall | None] = Field(
+        default=None, description="Set while signed entries wait and the commit point does not advance."
+    )
+    connection_stall: Internal[ConnectionStall | None] = Field(
+        default=None, description="Set while every serving node is at its connection limit."
     )
     governance: GovernanceStatus | None = Field(
         default=None,

@@ -17,10 +17,13 @@ from ccf_operator.ccf import response_parsing
 from ccf_operator.ccf.connection_failures import connection_failure, timed_out
 from ccf_operator.ccf.connection_pool import NO_REUSE, ConnectionPool
 from ccf_operator.ccf.http import CONNECTION_FAILURES, NodeConnection, Response, refusal, why
-from ccf_operator.ccf.node_responses import ConnectionFailure, NodeAnswers
+from ccf_operator.ccf.node_responses import ConnectionFailure, NodeAnswers, Sessions
 from ccf_operator.ccf.pinned_tls import PeerIdentity, UnexpectedNodeId
 from ccf_operator.ccf.states import IN_A_SERVICE
 from ccf_operator.ccf.unusable_answer import RequestFailed, UnusableAnswer
+
+METRICS_SECONDS = 1.0
+"""How long a node gets to report its metrics. They are optional, so they must not hold up a poll."""
 
 _SUCCESS = (200, 204)
 _OWN_REPORT = "/node/quotes/self"
@@ -56,9 +59,11 @@ async def ask(
     unusable: list[UnusableAnswer] = []
     impostor, path = False, ""
     silence: ConnectionFailure | None = None
+    clock = asyncio.get_running_loop().time
+    deadline = clock() + timeout
     try:
         with pool.connection(host, port, identity) as connection:
-            async with asyncio.timeout(timeout):
+            async with asyncio.timeout_at(deadline):
                 for path in _READERS:
                     reading = await _get(connection, path, found)
                     found |= reading.fields
@@ -69,6 +74,8 @@ async def ask(
                 if with_platform and "state" in found and found["state"].state in IN_A_SERVICE:
                     path = _OWN_REPORT
                     found["platform"] = await _platform(connection)
+            if found.get("ready_app"):
+                found["sessions"] = await read_sessions(connection, min(METRICS_SECONDS, deadline - clock()))
     except UnexpectedNodeId as error:
         impostor = True
         problems.append(str(error))
@@ -87,6 +94,16 @@ async def ask(
         found.clear()
     answers = replace(_answers(identity, found, problems, unusable), silence=silence if not found else None)
     return replace(answers, reached=False, impostor=True, certificate_expires_at=None) if impostor else answers
+
+
+async def read_sessions(connection: NodeConnection, seconds: float = METRICS_SECONDS) -> Mapping[str, Sessions]:
+    """Return the connections of each interface. The result is empty after any failure, which is not reported."""
+    try:
+        async with asyncio.timeout(seconds):
+            answer = await connection.get("/node/metrics")
+        return response_parsing.parse_sessions(answer.json()) if answer.status == 200 else {}
+    except (*CONNECTION_FAILURES, response_parsing.Unreadable):
+        return {}
 
 
 async def _platform(connection: NodeConnection) -> NodePlatform | None:

@@ -7,6 +7,7 @@ key is the lower-case hex SHA-256 of a certificate's DER SubjectPublicKeyInfo. T
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Annotated
@@ -117,6 +118,19 @@ class ConsensusDetails:
 
 
 @dataclass(frozen=True)
+class Sessions:
+    """The open connections of one interface, from `/node/metrics`."""
+
+    active: Count
+    soft_cap: Count
+
+    @property
+    def is_full(self) -> bool:
+        """Whether a new connection is refused. The hard limit is higher, and changes only how (CCF facts §1)."""
+        return self.active >= self.soft_cap
+
+
+@dataclass(frozen=True)
 class ConnectionFailure:
     """The reason why a node did not respond. `words` is a short phrase for users."""
 
@@ -164,6 +178,8 @@ class NodeAnswers:
     version: str | None = None
     platform: NodePlatform | None = None
     """The platform in the node's attestation report. A poll reads it only on request."""
+    sessions: Mapping[str, Sessions] = field(default_factory=dict)
+    """The connections by interface name. It is empty if the application is not ready or the metrics are missing."""
     silence: ConnectionFailure | None = None
     awaited: bool = False
     store_not_ready: bool = False

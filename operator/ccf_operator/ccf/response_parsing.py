@@ -16,7 +16,7 @@ from pydantic_core import ErrorDetails
 
 from ccf_operator.api.node_status import NodePlatform
 from ccf_operator.ccf.answer_fields import PublicKey, TransactionID, Word, key
-from ccf_operator.ccf.node_responses import ConsensusDetails, NetworkInfo, NodeRow, NodeState
+from ccf_operator.ccf.node_responses import ConsensusDetails, NetworkInfo, NodeRow, NodeState, Sessions
 from ccf_operator.model.txid import TxID
 
 T = TypeVar("T")
@@ -101,6 +101,16 @@ class _RemovableNodes:
 
 
 @dataclass
+class _SessionMetrics:
+    interfaces: dict[Word, Sessions]
+
+
+@dataclass
+class _Metrics:
+    sessions: _SessionMetrics
+
+
+@dataclass
 class _Version:
     ccf_version: Word
 
@@ -154,6 +164,11 @@ def parse_commit(body: object) -> TxID:
 def parse_removable(body: object) -> frozenset[str]:
     """Return the IDs of the completely retired nodes from `GET /node/network/removable_nodes`."""
     return frozenset(row.node_id for row in parse(_RemovableNodes, body).nodes)
+
+
+def parse_sessions(body: object) -> dict[str, Sessions]:
+    """Return the connections of each interface from `GET /node/metrics`."""
+    return parse(_Metrics, body).sessions.interfaces
 
 
 def parse_version(body: object) -> str:

@@ -15,7 +15,8 @@ from datetime import datetime, timedelta
 from ccf_operator.api.node_status import NodeRecord, UnhealthyReason
 from ccf_operator.api.service_status import HighWaterMark, Verdict
 from ccf_operator.api.status import Phase
-from ccf_operator.ccf.node_responses import ConsensusDetails
+from ccf_operator.ccf.node_responses import Ack, ConsensusDetails
+from ccf_operator.ccf.states import LeadershipState
 from ccf_operator.domain.archive.standby import silent_since
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decide import decide
@@ -64,16 +65,17 @@ def opinion(consensus: ConsensusDetails) -> ConsensusDetails:
     return replace(consensus, acks={})
 
 
+def trusted_acks(consensus: ConsensusDetails) -> dict[str, Ack]:
+    """Return a primary's acknowledgements from trusted nodes, by node ID. Those of any other node mean nothing."""
+    if consensus.leadership != LeadershipState.LEADER:
+        return {}
+    return {node: ack for node, ack in consensus.acks.items() if any(node in it.nodes for it in consensus.configs)}
+
+
 def steady_network(context: ReadOnlyContext) -> SteadyNetwork | None:
     """Return the network if it is idle, and None otherwise. `context` must hold the newly decided status."""
     status, observation = context.status, context.observation
-    if requeue_after(context) != STEADY or observation.deleting or status.pending_events or observation.refusals:
-        return None
-    if status.unexpected_answers or any(decision.state is None for decision in observation.decisions):
-        return None
-    if observation.are_services_stale or seconds_unready(context) is not None:
-        return None
-    if _awaits_archive(context):
+    if _has_unfinished_work(context):
         return None
     pods = {name for name, pod in observation.pods.items() if not (pod.scanner.running and kind_of(pod) in CONTINUOUS)}
     if status.is_standby and status.phase is Phase.CREATING:
@@ -93,10 +95,16 @@ def steady_network(context: ReadOnlyContext) -> SteadyNetwork | None:
     steady = tuple(node for node in nodes if node is not None)
     if not steady or len(steady) != len(nodes):
         return None
+    return _with_deadlines(context, steady, status.high_water_mark)
+
+
+def _with_deadlines(context: ReadOnlyContext, nodes: tuple[SteadyNode, ...], mark: HighWaterMark) -> SteadyNetwork:
+    """Return an idle network with the time and the seqno at which it needs a reconcile."""
+    status = context.status
     due = next_confirmation(context)
-    backlogs = (backlog_seqno(context.spec, present_check(status, record)) for record in records)
-    scrub_at = min((it for it in backlogs if it is not None and it > status.high_water_mark.tx_id.seqno), default=None)
-    return SteadyNetwork(steady, status.high_water_mark, due and max(due, context.now + MARK_INTERVAL), scrub_at)
+    backlogs = (backlog_seqno(context.spec, present_check(status, record)) for record in status.live_nodes())
+    scrub_at = min((it for it in backlogs if it is not None and it > mark.tx_id.seqno), default=None)
+    return SteadyNetwork(nodes, mark, due and max(due, context.now + MARK_INTERVAL), scrub_at)
 
 
 def only_maintains(effects: tuple[Effect, ...]) -> bool:
@@ -125,6 +133,20 @@ class LastReconcile:
         if plan.effects != effects or plan.status.model_dump_json() != observation.status.model_dump_json():
             return False
         return steady_network(ReadOnlyContext(later, plan.status)) is not None
+
+
+def _has_unfinished_work(context: ReadOnlyContext) -> bool:
+    """Return whether something is in progress whose next stage causes no notification."""
+    status, observation = context.status, context.observation
+    if requeue_after(context) != STEADY or observation.deleting or status.pending_events or observation.refusals:
+        return True
+    if status.unexpected_answers or any(decision.state is None for decision in observation.decisions):
+        return True
+    if observation.are_services_stale or seconds_unready(context) is not None:
+        return True
+    if status.commit_stall is not None or status.connection_stall is not None:
+        return True
+    return _awaits_archive(context)
 
 
 def _awaits_archive(context: ReadOnlyContext) -> bool:

@@ -1,12 +1,14 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import socket
 from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
 
+from ccf_operator.ccf import node_client
 from ccf_operator.ccf.node_client import RemoveRefused, SnapshotRefused, ask, create_snapshot, remove_row
 from ccf_operator.model.txid import TxID
 from unit.ccf.recorded_node import RECORDINGS, Answer, from_table, recorded_answers, serve
@@ -24,7 +26,7 @@ MOMENTS = sorted(
 @pytest.mark.parametrize(("moment", "node"), MOMENTS)
 async def test_poll_succeeds_for_every_recorded_node_state(tmp_path: Path, moment: str, node: str) -> None:
     def answer(path: str, own: str) -> Answer:
-        return recorded_answers(moment, node, own)[path]
+        return recorded_answers(moment, node, own).get(path, (404, b""))
 
     async with serve(tmp_path, answer, expired=True) as served:
         answers = await ask("127.0.0.1", served.port, expected_node_id=None, timeout=20)
@@ -44,6 +46,31 @@ async def test_poll_succeeds_for_every_recorded_node_state(tmp_path: Path, momen
         assert answers.ready_gov == (status("/node/ready/gov") == 204)
         assert answers.version == "ccf-7.0.0-dev5"
         assert served.connections == 1
+
+
+async def poll_with_metrics(tmp_path: Path, metrics: Answer | None):
+    moment = next(one for one in MOMENTS if recorded_answers(*one, "")["/node/ready/app"][0] == 204)
+
+    def answer(path: str, own: str) -> Answer | None:
+        return metrics if path == "/node/metrics" else recorded_answers(*moment, own)[path]
+
+    async with serve(tmp_path, answer) as served:
+        return await ask("127.0.0.1", served.port, expected_node_id=None, timeout=20)
+
+
+async def test_poll_reads_the_connections_of_each_interface(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setattr(node_client, "METRICS_SECONDS", 20)
+    body = {"sessions": {"interfaces": {"client": {"active": 999, "peak": 1010, "soft_cap": 1000, "hard_cap": 1010}}}}
+    answers = await poll_with_metrics(tmp_path, (200, json.dumps(body).encode()))
+    assert {(one.soft_cap, one.is_full) for one in answers.sessions.values()} == {(1000, False)}
+
+
+@pytest.mark.parametrize("metrics", [(503, b""), (200, b"{}"), (200, b"<html>"), None])
+async def test_missing_metrics_are_no_problem(tmp_path: Path, monkeypatch, metrics) -> None:
+    monkeypatch.setattr(node_client, "METRICS_SECONDS", 0.2)
+    answers = await poll_with_metrics(tmp_path, metrics)
+    assert (answers.sessions, answers.problem, answers.silence) == ({}, "", None)
+    assert "GET /node/metrics" not in {one.endpoint for one in answers.unusable}
 
 
 async def test_no_request_is_sent_to_a_node_with_the_wrong_id(tmp_path: Path) -> None:

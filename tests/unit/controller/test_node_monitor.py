@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+from collections import Counter
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -44,7 +45,7 @@ class Node:
     def answer(self, path: str, _: str) -> Answer | None:
         self.asked += path == "/node/commit"
         self.on_question(self.asked)
-        return self.answers[path]
+        return self.answers.get(path, (404, b""))
 
 
 def steady_network(served: Served, seen_at: datetime | None = None) -> SteadyNetwork:
@@ -195,3 +196,62 @@ async def test_mark_from_the_future_requests_a_reconcile(tmp_path: Path) -> None
     async with serve(tmp_path, Node().answer) as served:
         watch = replace(monitor(served, lambda: None), clock=lambda: at(0))
         assert [watch.is_mark_old(steady_network(served, seen_at=at(ahead))) for ahead in (4, 60)] == [False, True]
+
+
+def acks(role: str = "Leader", peer: str = "b", seqno: int = 10, age: int = 0) -> dict[str, Answer]:
+    details = json.loads(consensus()[1])["details"]
+    details |= {"leadership_state": role, "acks": {peer: {"seqno": seqno, "last_received_ms": age}}}
+    return {"/node/consensus": (200, json.dumps({"details": details}).encode())}
+
+
+def signed(seqno: int) -> dict[str, Answer]:
+    state = {"node_id": "a", "state": "PartOfNetwork", "last_signed_seqno": seqno, "startup_seqno": 0}
+    return {"/node/state": (200, json.dumps(state).encode())}
+
+
+def sessions(active: int) -> dict[str, Answer]:
+    interfaces = {"client": {"active": active, "soft_cap": 20, "hard_cap": 25}}
+    return {"/node/metrics": (200, json.dumps({"sessions": {"interfaces": interfaces}}).encode())}
+
+
+async def watch_three_nodes(tmp_path: Path, change: dict[str, Answer]) -> tuple[bool, Counter[str]]:
+    """Return whether four polls find a change, and the requests that they take."""
+    answers = {"/node/commit": commit(10)} | acks() | signed(10) | sessions(19) | change
+    requests, changed = Counter[str](), asyncio.Future[bool]()
+
+    def answer(path: str, _: str) -> Answer:
+        requests[path] += 1
+        return answers[path]
+
+    async with serve(tmp_path, answer) as served:
+        said = opinion(parse_consensus(json.loads(answers["/node/consensus"][1])))
+        network = replace(steady_network(served), nodes=(SteadyNode("127.0.0.1", served.node_id, said),) * 3)
+        watch = monitor(served, lambda: changed.set_result(True))
+        watch.notify_routine = lambda: changed.set_result(False)
+        async with asyncio.timeout(20), watch.watching(network, lambda: requests["/node/commit"] == 12):
+            return await changed, requests
+
+
+async def test_checks_for_stalls_add_two_requests_to_four_polls(tmp_path: Path) -> None:
+    expected = {"/node/commit": 12, "/node/consensus": 12, "/node/state": 1, "/node/metrics": 1}
+    assert await watch_three_nodes(tmp_path, {}) == (False, expected)
+
+
+@pytest.mark.parametrize(
+    ("change", "polls"),
+    [(acks(age=30_000), 1), (acks(seqno=9), 2), (signed(12), 4), (sessions(20), 4)],
+    ids=["old ack", "ack below the mark", "uncommitted signature", "connection limit"],
+)
+async def test_fault_that_changes_no_opinion_requests_a_reconcile(tmp_path: Path, change, polls) -> None:
+    changed, requests = await watch_three_nodes(tmp_path, change)
+    assert (changed, requests["/node/commit"]) == (True, 3 * polls)
+
+
+@pytest.mark.parametrize(
+    "change",
+    [acks(role="Follower", seqno=0), acks(peer="retired", seqno=0, age=60_000), {"/node/metrics": (404, b"")}],
+    ids=["acks of a backup", "ack of a retired node", "no metrics"],
+)
+async def test_answer_that_shows_no_fault_requests_no_reconcile(tmp_path: Path, change) -> None:
+    changed, _ = await watch_three_nodes(tmp_path, change)
+    assert not changed

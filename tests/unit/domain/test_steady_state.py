@@ -7,6 +7,7 @@ from datetime import timedelta
 import pytest
 
 from ccf_operator.api.operator_member_status import OperatorMemberStatus
+from ccf_operator.api.stall_status import CommitStall, ConnectionStall
 from ccf_operator.ccf.governance.state import GovernanceState, ProposalState
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decide import decide
@@ -50,6 +51,15 @@ def test_network_with_a_failed_or_unresponsive_node_is_not_idle(happens: Callabl
     world = idle_network()
     happens(world)
     assert steady(world) is None
+
+
+def test_network_is_not_idle_while_a_stall_is_timed() -> None:
+    observed = idle_network().observe()
+    for update in (
+        {"commit_stall": CommitStall(since=observed.now, seqno=1)},
+        {"connection_stall": ConnectionStall(since=observed.now, interface="client", limit=1)},
+    ):
+        assert steady_network(ReadOnlyContext(observed, observed.status.model_copy(update=update))) is None
 
 
 def test_network_with_too_few_nodes_is_not_idle() -> None:

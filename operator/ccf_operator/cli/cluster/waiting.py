@@ -27,11 +27,13 @@ POLL_SECONDS = 1.0
 QUIET_SECONDS = 3.0
 """A wait starts silently, because the status does not reflect the message that was just sent yet."""
 
+_OPEN_BUT_UNREACHABLE = (Reason.SERVICE_UNAVAILABLE, Reason.CONNECTION_LIMIT_REACHED)
+
 
 def is_serving(status: NetworkStatus) -> bool:
-    """Return whether all nodes serve, even behind an unusable Service, and no recovery is pending or running."""
+    """Return whether all nodes serve, even if clients cannot connect, and no recovery is pending or running."""
     ready = (one for one in status.conditions if one.type == "Ready")
-    is_ready = any(one.status == "True" or one.reason == Reason.SERVICE_UNAVAILABLE for one in ready)
+    is_ready = any(one.status == "True" or one.reason in _OPEN_BUT_UNREACHABLE for one in ready)
     return is_ready and status.start is None and status.attempt is None
 
 

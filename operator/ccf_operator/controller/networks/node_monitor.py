@@ -7,6 +7,7 @@ new one. That reconcile queries the nodes again, so no action depends only on wh
 from __future__ import annotations
 
 import asyncio
+import itertools
 import random
 import time
 from collections.abc import AsyncIterator, Callable
@@ -17,10 +18,15 @@ from datetime import timedelta
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.ccf import response_parsing
 from ccf_operator.ccf.http import CONNECTION_FAILURES, NodeConnection, refusal
+from ccf_operator.ccf.node_client import read_sessions
+from ccf_operator.ccf.node_responses import ConsensusDetails
 from ccf_operator.ccf.pinned_tls import PeerIdentity, UnexpectedNodeId
+from ccf_operator.ccf.states import LeadershipState
 from ccf_operator.controller.observe.observer import Clock, now
 from ccf_operator.domain.quorum.service import MARK_INTERVAL
-from ccf_operator.domain.steady_state import SteadyNetwork, SteadyNode, opinion
+from ccf_operator.domain.quorum.stalls import awaits_commit, full_interfaces
+from ccf_operator.domain.quorum.unheard_by_primary import UNHEARD_MS
+from ccf_operator.domain.steady_state import SteadyNetwork, SteadyNode, opinion, trusted_acks
 from ccf_operator.model import names
 from ccf_operator.model.clock_skew import OWN_SKEW, is_in_future
 from ccf_operator.model.txid import TxID
@@ -37,6 +43,8 @@ CONNECT_SECONDS, ANSWER_SECONDS = 5.0, 1.0
 Connecting gets more time, because an operator that has just started may be opening a thousand connections."""
 MARK_AGE = timedelta(seconds=60)
 """The maximum age of the high-water mark in the status while the service commits transactions."""
+POLLS_PER_STALL_CHECK = 4
+"""How many polls share one check for a stall. A stall is reported only after a minute, so the check can be rare."""
 
 _UNUSABLE = (*CONNECTION_FAILURES, UnexpectedNodeId, response_parsing.Unreadable)
 
@@ -88,10 +96,13 @@ class NodeMonitor:
             ]
             for node in nodes:
                 cleanup.callback(node.connection.close)
+            polls = itertools.count(1)
             while not missed() and not self.is_mark_old(network):
                 await asyncio.sleep(self._pause())
                 self.poll_sidecars()
                 if not all(await asyncio.gather(*(self._is_unchanged(node, network) for node in nodes))):
+                    return False
+                if next(polls) % POLLS_PER_STALL_CHECK == 0 and await _may_be_stalled(nodes):
                     return False
         return True
 
@@ -124,12 +135,11 @@ class NodeMonitor:
         """Return whether a node reports the same state as in the last reconcile. New commits are not a change."""
         try:
             if node.tx_id is None:
-                async with asyncio.timeout(CONNECT_SECONDS):
-                    await node.connection.open()
+                await node.connect()
             async with asyncio.timeout(ANSWER_SECONDS):
                 tx_id = response_parsing.parse_commit(await node.ask("/node/commit"))
-                moved, node.tx_id = tx_id != node.tx_id, tx_id
-                if not moved and len(network.nodes) == 1:
+                node.has_advanced, node.tx_id = tx_id != node.tx_id, tx_id
+                if not node.has_advanced and len(network.nodes) == 1:
                     self.polled(True)
                     return True  # A single node has no peers to disagree with, and its ledger has not grown.
                 consensus = response_parsing.parse_consensus(await node.ask("/node/consensus"))
@@ -141,7 +151,37 @@ class NodeMonitor:
         known, service = self.committed, network.mark.service
         if known is None or known.service != service or known.tx_id < tx_id:
             self.committed = HighWaterMark(tx_id=tx_id, service=service, seen_at=self.clock())
-        return opinion(consensus) == node.steady.opinion
+        return opinion(consensus) == node.steady.opinion and node.track_acks(consensus, network.mark.tx_id)
+
+
+async def _may_be_stalled(nodes: list[_MonitoredNode]) -> bool:
+    """Return whether a reconcile must look for a stall. For a healthy network, this takes at most two requests."""
+    try:
+        return await _has_waiting_signature(nodes) or await _are_all_full(nodes)
+    except _UNUSABLE:
+        return True
+
+
+async def _has_waiting_signature(nodes: list[_MonitoredNode]) -> bool:
+    """Return whether the primary has signed entries while its commit point stands still."""
+    primary = next((node for node in nodes if node.steady.opinion.leadership == LeadershipState.LEADER), None)
+    if primary is None or primary.tx_id is None or primary.has_advanced:
+        return False
+    if len(nodes) == 1:
+        return False  # A single node commits as it signs.
+    async with asyncio.timeout(ANSWER_SECONDS):
+        return awaits_commit(response_parsing.parse_state(await primary.ask("/node/state")), primary.tx_id)
+
+
+async def _are_all_full(nodes: list[_MonitoredNode]) -> bool:
+    """Return whether every node is at its connection limit. The first node that is not ends the check."""
+    sessions = []
+    for node in nodes:
+        sessions.append(await read_sessions(node.connection))
+        await node.connect()  # Missing metrics can close the connection, which must not look like a change.
+        if not full_interfaces(sessions):
+            return False
+    return bool(nodes)
 
 
 @dataclass
@@ -151,6 +191,24 @@ class _MonitoredNode:
     steady: SteadyNode
     connection: NodeConnection
     tx_id: TxID | None = None
+    has_advanced: bool = False
+    """Whether the last poll changed `tx_id`."""
+    behind: frozenset[str] = frozenset()
+    """The peers whose acknowledgements were below the high-water mark in the last poll."""
+
+    async def connect(self) -> None:
+        """Open the connection unless it is open. Raises one of `_UNUSABLE`."""
+        async with asyncio.timeout(CONNECT_SECONDS):
+            await self.connection.open()
+
+    def track_acks(self, consensus: ConsensusDetails, mark: TxID) -> bool:
+        """Return whether the primary hears from all its peers, and none was below the mark in two polls in a row.
+
+        A node whose own messages are lost still follows the primary, so only the acknowledgements show that fault.
+        """
+        acks, was_behind = trusted_acks(consensus), self.behind
+        self.behind = frozenset(peer for peer, ack in acks.items() if ack.seqno < mark.seqno)
+        return self.behind.isdisjoint(was_behind) and all(ack.last_received_ms < UNHEARD_MS for ack in acks.values())
 
     async def ask(self, path: str) -> object:
         """Return the JSON body of a 200 response. Raises one of `_UNUSABLE` otherwise.

@@ -27,6 +27,7 @@ from ccf_operator.domain.nodes.image_refusals import candidate_refusal, first_no
 from ccf_operator.domain.nodes.liveness import is_running_unheard
 from ccf_operator.domain.nodes.operator_isolation import is_isolated
 from ccf_operator.domain.quorum.service import ServiceView
+from ccf_operator.domain.quorum.stalls import reported_stall
 from ccf_operator.domain.recovery.awaited_steps import AwaitedStep, awaited_step
 from ccf_operator.domain.recovery.next_attempt import survivors_to_keep, unfinished_start
 from ccf_operator.domain.recovery.recovered_network import awaited_joiners, losers
@@ -209,6 +210,17 @@ class Facts:
     def is_rolling_out(self) -> bool:
         rollout = self.status.rollout
         return rollout is not None and rollout.phase not in (RolloutPhase.COMPLETE, RolloutPhase.PAUSED)
+
+    @property
+    def stall(self) -> Reason | None:
+        return reported_stall(self.status)
+
+    @property
+    def has_copying_voter(self) -> bool:
+        """Whether an uncommitted configuration has a node that has not caught up. Commits may have to wait for it."""
+        is_pending = len(self.service.configs) > 1
+        voters = (record for record in self.status.live_nodes() if record.node_id in self.service.trusted)
+        return is_pending and any(record.joined_at is None for record in voters)
 
     @property
     def has_rollout_failed(self) -> bool:

@@ -186,6 +186,13 @@ RULES = (
         Rule(Phase.DEGRADED, Reason.NODES_SILENT, lambda f: f.verdict is Verdict.DEGRADED),
         Rule(Phase.RUNNING, Reason.ROLLOUT_STOPPED, lambda f: f.has_rollout_failed),
         Rule(Phase.RUNNING, Reason.ROLLING_OUT, lambda f: f.is_rolling_out),
+        # These follow the rollout, because a GitOps tool would give up on the change that ends the stall.
+        Rule(
+            Phase.RUNNING,
+            Reason.COMMITS_STALLED,
+            lambda f: f.stall is Reason.COMMITS_STALLED and not f.has_copying_voter,
+        ),
+        Rule(Phase.RUNNING, Reason.CONNECTION_LIMIT_REACHED, lambda f: f.stall is Reason.CONNECTION_LIMIT_REACHED),
         Rule(Phase.RUNNING, Reason.RUNNING),
     ),
 )

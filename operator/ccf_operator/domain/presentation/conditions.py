@@ -68,6 +68,7 @@ from ccf_operator.domain.presentation.obstacles import add_obstacles
 from ccf_operator.domain.presentation.placement_summary import PlacementReason, summarize_placement
 from ccf_operator.domain.presentation.platform_summary import PlatformReason, summarize_platform
 from ccf_operator.domain.presentation.reasons import Health, health_of
+from ccf_operator.domain.presentation.stall_summary import summarize_stall
 from ccf_operator.domain.presentation.volume_summary import (
     ExpansionReason,
     FillingReason,
@@ -147,6 +148,7 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
     ConditionMeaning(
         ConditionType.READY,
         "The service is open, as many nodes serve clients as `spec.nodes` requests, and the needed Services work. "
+        "It is False after a minute of [stalled commits or refused connections](../runbooks/clients-failing.md). "
         "A standby is ready while it follows the archive, unless its promotion needs a refused Secret.",
         "the reasons above, or `SecretNotAllowed`",
     ),
@@ -356,19 +358,27 @@ def _services(context: ReadOnlyContext, problems: list[Obstacle]) -> ConditionSt
     return ConditionState(False, problems[0].reason, with_next_step(message, advice))
 
 
+def _readiness(context: ReadOnlyContext, serving: int) -> ConditionState:
+    """Return the Ready condition as far as it depends on the nodes. `serving` counts those that receive traffic."""
+    status, wanted = context.status, context.spec.nodes
+    if (stall := summarize_stall(status)) is not None:
+        return stall
+    reason = status.reason or status.phase.value
+    if status.phase is not Phase.RUNNING:
+        return ConditionState(status.reason == Reason.FOLLOWING, reason, status.message)
+    message = add_obstacles(f"{serving} of {wanted} nodes serve clients.", status.obstacles)
+    message = join_sentences(message, describe_backfills(status))
+    if serving < wanted:
+        return ConditionState(False, Reason.NODES_MISSING.value, message)
+    return ConditionState(True, reason, message)
+
+
 def _progress(context: ReadOnlyContext, unusable: list[Obstacle]) -> dict[ConditionType, ConditionState]:
     """Return the conditions that `kubectl wait`, kstatus and Argo CD read. `unusable` lists needed Services."""
     status = context.status
-    serving, wanted = sum(receives_traffic(context, record) for record in status.nodes), context.spec.nodes
-    running = status.phase is Phase.RUNNING
-    missing = running and serving < wanted
-    reason = Reason.NODES_MISSING.value if missing else status.reason or status.phase.value
-    message = add_obstacles(f"{serving} of {wanted} nodes serve clients.", status.obstacles)
-    message = join_sentences(message, describe_backfills(status))
-    served = message if running else status.message
-    health = _health(status, missing=missing)
-    waiting = ConditionState(True, reason, with_next_step(served, status.next_step))
-    ready = ConditionState((running and not missing) or status.reason == Reason.FOLLOWING, reason, served)
+    ready = _readiness(context, sum(receives_traffic(context, record) for record in status.nodes))
+    health = _health(status, is_unready=status.phase is Phase.RUNNING and not ready.status)
+    waiting = ConditionState(True, ready.reason, with_next_step(ready.message, status.next_step))
     if status.reason == Reason.FOLLOWING and (refused := _refused_secrets(context)) is not None:
         ready = refused
         health = Health.PERSON
@@ -388,7 +398,7 @@ def _progress(context: ReadOnlyContext, unusable: list[Obstacle]) -> dict[Condit
     }
 
 
-def _health(status: NetworkStatus, *, missing: bool) -> Health:
+def _health(status: NetworkStatus, *, is_unready: bool) -> Health:
     health = health_of(status.phase, status.reason)
     if health is Health.PERSON or (status.reason == Reason.RESTORING and source_result(status) is SearchResult.FAILED):
         return Health.PERSON
@@ -396,7 +406,7 @@ def _health(status: NetworkStatus, *, missing: bool) -> Health:
         return Health.PERSON
     if _members_are_asked(status):
         return Health.MEMBERS
-    return Health.WORKS if missing else health
+    return Health.WORKS if is_unready else health
 
 
 def _members_are_asked(status: NetworkStatus) -> bool:

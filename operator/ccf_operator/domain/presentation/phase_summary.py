@@ -42,6 +42,7 @@ from ccf_operator.domain.presentation.message import (
 from ccf_operator.domain.presentation.network_advice import check_isolated_operator
 from ccf_operator.domain.presentation.obstacle_advice import step_for
 from ccf_operator.domain.presentation.obstacles import add_obstacles, advise_on_obstacles
+from ccf_operator.domain.presentation.stall_summary import add_stall
 from ccf_operator.domain.presentation.standby_summary import awaiting_takeover, describe_standby
 from ccf_operator.domain.presentation.write_check_summary import (
     describe_unchecked,
@@ -78,6 +79,7 @@ def with_obstacles(state: PhaseState, message: Message) -> Message:
     message = message.with_advice(advise_on_obstacles(context.status.obstacles, context.namespace))
     # These come last, because their steps would otherwise hide the advice for an obstacle.
     message = active_site_summary.add_missing_archive(context, replace(message, problem=problem))
+    message = add_stall(state.facts, message)
     return restore_summary.add_unrestored_backups(context, message)
 
 
@@ -140,6 +142,8 @@ def _describe_reason(state: PhaseState) -> Message:
             Reason.RUNNING
             | Reason.ROLLING_OUT
             | Reason.ROLLOUT_STOPPED
+            | Reason.COMMITS_STALLED
+            | Reason.CONNECTION_LIMIT_REACHED
             | Reason.NODES_MISSING
             | Reason.SERVICE_UNAVAILABLE
         ):

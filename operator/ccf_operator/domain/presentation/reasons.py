@@ -40,6 +40,7 @@ class Runbook(StrEnum):
     BACKUP_FAILING = "backup-failing.md"
     BACKUP_OVERDUE = "backup-overdue.md"
     CERTIFICATES_EXPIRING = "certificates-expiring.md"
+    CLIENTS_FAILING = "clients-failing.md"
     DRILL_LEFT_BEHIND = "drill-left-behind.md"
     LEDGER_DAMAGED = "ledger-damaged.md"
     LEDGER_NOT_SYNCED = "ledger-not-synced.md"
@@ -221,6 +222,22 @@ MEANINGS: tuple[Meaning, ...] = (
         "Correct the spec, roll back with `kubectl ccf rollout abort`, or retry with `kubectl ccf rollout resume`. "
         "If a sidecar cannot start, the rollout continues as soon as it does.",
         runbook=Runbook.NODES_NOT_STARTING,
+    ),
+    Meaning(
+        Reason.COMMITS_STALLED,
+        (Phase.RUNNING,),
+        Health.PERSON,
+        "The service has a primary, but its signed entries have not committed for a minute.",
+        "Check the disks of the backup nodes, and the network between the nodes.",
+        runbook=Runbook.CLIENTS_FAILING,
+    ),
+    Meaning(
+        Reason.CONNECTION_LIMIT_REACHED,
+        (Phase.RUNNING,),
+        Health.PERSON,
+        "Every serving node has been at its connection limit for a minute.",
+        "Stop the client that holds the connections, or raise the limit.",
+        runbook=Runbook.CLIENTS_FAILING,
     ),
     Meaning(
         Reason.NODES_MISSING,

@@ -25,6 +25,7 @@ from ccf_operator.domain.protection.opening_hold import opening_hold
 from ccf_operator.domain.quorum.service import (
     ServiceView,
 )
+from ccf_operator.domain.quorum.stalls import updated_commit_stall, updated_connection_stall
 from ccf_operator.domain.steps.nodes import NodesOutcome
 from ccf_operator.domain.steps.placement import report_survival
 from ccf_operator.model import labels
@@ -36,6 +37,8 @@ def update_summary(draft: Draft, service: ServiceView, outcome: NodesOutcome, de
     They keep their last values during a short absence of the primary, so that an election does not change them.
     """
     draft.status.opening_hold = opening_hold(draft)
+    draft.status.commit_stall = updated_commit_stall(draft, service)
+    draft.status.connection_stall = updated_connection_stall(draft, service)
     for record in draft.status.live_nodes():
         record.fallback = fallback_of(draft, record)
     if keeps_last_phase(draft.status):

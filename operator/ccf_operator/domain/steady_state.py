@@ -74,10 +74,10 @@ def trusted_acks(consensus: ConsensusDetails) -> dict[str, Ack]:
 
 def steady_network(context: ReadOnlyContext) -> SteadyNetwork | None:
     """Return the network if it is idle, and None otherwise. `context` must hold the newly decided status."""
-    status, observation = context.status, context.observation
+    status = context.status
     if _has_unfinished_work(context):
         return None
-    pods = {name for name, pod in observation.pods.items() if not (pod.scanner.running and kind_of(pod) in CONTINUOUS)}
+    pods = _pods_without_continuous_helpers(context.observation)
     if status.is_standby and status.phase is Phase.CREATING:
         return None if pods else SteadyNetwork((), None)
     if status.quorum.verdict is not Verdict.HEALTHY or status.high_water_mark is None:
@@ -147,6 +147,10 @@ def _has_unfinished_work(context: ReadOnlyContext) -> bool:
     if status.commit_stall is not None or status.connection_stall is not None:
         return True
     return _awaits_archive(context)
+
+
+def _pods_without_continuous_helpers(observation: Observation) -> set[str]:
+    return {name for name, pod in observation.pods.items() if not (pod.scanner.running and kind_of(pod) in CONTINUOUS)}
 
 
 def _awaits_archive(context: ReadOnlyContext) -> bool:

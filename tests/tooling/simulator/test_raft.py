@@ -406,6 +406,17 @@ class TestReconfiguration:
 
 
 class TestDetails:
+    def test_ack_of_a_stopped_peer_keeps_its_seqno_and_ages(self) -> None:
+        network = Network()
+        primary = network.service("a", "b", "c")
+        held = primary.raft.last.seqno
+        network.kill("c")
+        primary.write()
+        network.run(31.0)
+        acks = primary.raft.details(network.now)["acks"]
+        assert acks["c"]["seqno"] == held < acks["b"]["seqno"]
+        assert acks["c"]["last_received_ms"] >= 30_000 > acks["b"]["last_received_ms"]
+
     def test_consensus_details_have_the_format_of_ccf(self) -> None:
         network = Network()
         primary = network.service("a", "b")

@@ -14,7 +14,7 @@ from ccf_operator.cli.cluster.waiting import is_serving
 from unit.simulation.governed import opened
 from unit.simulation.running_service import backups, living
 
-FULL, FREE = {"client": Sessions(20, 20)}, {"client": Sessions(19, 20)}
+FULL, FREE = {"client": Sessions(1000, 1000)}, {"client": Sessions(999, 1000)}
 READY, REFUSING, STUCK = ("True", "Running"), ("False", "ConnectionLimitReached"), ("False", "CommitsStalled")
 
 
@@ -141,7 +141,7 @@ def test_start_in_the_future_restarts_the_minute():
 def test_advised_limit_rolls_out_without_failing_a_gitops_sync():
     history = opened()
     old = {node.pod for node in living(history)}
-    report(history, {"client": Sessions(0, 2000)}, **{name: {"client": Sessions(1000, 1000)} for name in old})
+    report(history, {"client": Sessions(0, 2000)}, **dict.fromkeys(old, FULL))
     run(history, 70)
     limits = json.loads(shlex.split(history.status.next_step.splitlines()[-1])[-1])["spec"]["clientInterface"]
     history.spec = history.spec.model_copy(update={"client_interface": ClientInterface(**limits)})

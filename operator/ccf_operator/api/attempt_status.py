@@ -540,6 +540,15 @@ class Attempt(RecoveryBase):
         return "The standing approval" if is_standing else "An administrator"
 
 
+class AttemptCrash(StatusModel):
+    """The termination of a recovered service's nodes before it opened."""
+
+    out_of_memory: bool = Field(default=False, description="Whether a node ran out of memory.")
+    memory: str | None = Field(
+        default=None, description="Memory limit of that node, or its request if it had no limit. Absent if unknown."
+    )
+
+
 class AttemptSummary(StatusModel):
     """A summary of a finished attempt."""
 
@@ -557,6 +566,9 @@ class AttemptSummary(StatusModel):
         default=None,
         description="Sequence number of the snapshot that the winner started from. Set if the winner then exited with "
         "an error, or if the joining nodes could not get a snapshot.",
+    )
+    crash: Internal[AttemptCrash | None] = Field(
+        default=None, description="Set if the attempt lost nodes when they may have been decrypting the ledger."
     )
     candidates: dict[str, str] = Field(
         default_factory=dict, description="Result and TxID of each candidate, by PVC name."

@@ -32,6 +32,7 @@ from ccf_operator.domain.presentation import (
     restore_summary,
     service_summary,
 )
+from ccf_operator.domain.presentation.crash_summary import add_crashes
 from ccf_operator.domain.presentation.fallbacks import describe_fallbacks
 from ccf_operator.domain.presentation.message import (
     Message,
@@ -80,6 +81,7 @@ def with_obstacles(state: PhaseState, message: Message) -> Message:
     # These come last, because their steps would otherwise hide the advice for an obstacle.
     message = active_site_summary.add_missing_archive(context, replace(message, problem=problem))
     message = add_stall(state.facts, message)
+    message = add_crashes(context, message)
     return restore_summary.add_unrestored_backups(context, message)
 
 

@@ -27,6 +27,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.nodes.termination import describe_ccf_failure, may_have_run_unseen
 from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.recovery.crashes import find_crash
 from ccf_operator.domain.recovery.next_attempt import new_attempt
 from ccf_operator.domain.recovery.recovered_network import snapshot_that_joiners_lack
 from ccf_operator.domain.recovery.transitions import AttemptState, check
@@ -244,6 +245,7 @@ def _end(draft: Draft, result: AttemptResult, message: str) -> None:
     """
     attempt = draft.attempt
     check(attempt.phase, result)
+    crash = find_crash(draft) if result is AttemptResult.SUPERSEDED else None
     for record in draft.status.nodes:
         if record.attempt == attempt.number and record.stop is None:
             draft.stop_node(record, StopReason(result.value), stop_serving=True)
@@ -255,6 +257,7 @@ def _end(draft: Draft, result: AttemptResult, message: str) -> None:
         winner_volume=winner.volume if winner is not None else None,
         tx_id=winner.tx_id if winner is not None else None,
         failed_snapshot=_failed_snapshot_of_winner(draft),
+        crash=crash,
         candidates={c.volume: _describe_result(c) for c in attempt.candidates},
         approval=attempt.approval,
         start=attempt.start,

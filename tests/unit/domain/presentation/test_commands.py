@@ -44,6 +44,7 @@ from unit.domain.world import World
 from unit.simulation.kubernetes_model import COPYING_RUNTIME
 from unit.simulation.scenarios import kill, reconcile_until
 from unit.simulation.site_history import Site, active_site
+from unit.simulation.stalls import with_full_nodes, with_stuck_backups
 
 
 def suspected() -> Observation:
@@ -259,6 +260,14 @@ def drill_finished() -> Observation:
     return observation(status(restore_drill={"result": "Recovered", "txID": "2.7"}), spec=marked)
 
 
+def commits_stalled() -> Observation:
+    return with_stuck_backups().observe()
+
+
+def connection_limit_reached() -> Observation:
+    return with_full_nodes().observe()
+
+
 SCENARIOS: dict[Callable[[], Observation], tuple[Reason, set[Action]]] = {
     suspected: (Reason.QUORUM_SUSPECTED, {Action.START}),
     cut_off: (Reason.OPERATOR_ISOLATED, set()),
@@ -287,6 +296,8 @@ SCENARIOS: dict[Callable[[], Observation], tuple[Reason, set[Action]]] = {
     not_following: (Reason.NOT_FOLLOWING, set()),
     superseded: (Reason.SUPERSEDED, set()),
     drill_finished: (Reason.DRILL_FINISHED, set()),
+    commits_stalled: (Reason.COMMITS_STALLED, {Action.START}),
+    connection_limit_reached: (Reason.CONNECTION_LIMIT_REACHED, set()),
     rollout_stopped: (Reason.ROLLOUT_STOPPED, set()),
     two_services: (Reason.TWO_SERVICES, {Action.APPROVE, Action.ABORT}),
 }

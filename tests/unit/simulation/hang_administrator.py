@@ -14,8 +14,9 @@ from unit.simulation.hang_events import reconnect
 from unit.simulation.hang_history import POLL, HangHistory
 from unit.simulation.hang_invariants import commits, participants
 from unit.simulation.kubernetes_model import Violation
+from unit.simulation.power_events import UNSYNCED
 
-_PAUSES = (*[POLL] * 8, 120, POLL, 300, POLL, 600, POLL, 1800, *[POLL] * 8)
+_PAUSES = (*[POLL] * 8, 120, POLL, 300, POLL, 600, POLL, 3600, *[POLL] * 8)
 """The pauses while nothing changes. A network has settled after the last, because every deadline has then passed."""
 _MOST_RECONCILES = 300
 
@@ -137,6 +138,19 @@ def _check_hosts(history: HangHistory, advice: str) -> bool:
     return bool(hosts)
 
 
+def _restart_hosts(history: HangHistory, advice: str) -> bool:
+    """Restart the named hosts on which a pod stays Terminating. Their disks still hang afterwards."""
+    if not re.search(r"[Rr]estart .*Kubernetes node", advice):
+        return False
+    stuck = {pod.machine for pod in history.cluster.pods.values() if pod.deleting and not pod.terminal}
+    hosts = [host.name for host in _named_hosts(history, advice) if host.name in stuck and host.works]
+    for host in hosts:
+        history.invariants.record_fault()
+        history.cluster.power_off(host, unsynced=UNSYNCED)
+        history.cluster.power_on(host)
+    return bool(hosts)
+
+
 def _repair_disks(history: HangHistory, advice: str) -> bool:
     if not re.search(r"\b(disk|storage)\b", advice):
         return False
@@ -168,7 +182,7 @@ def _delete_pods(history: HangHistory, advice: str) -> bool:
 
 def _add_hosts(history: HangHistory, advice: str) -> bool:
     """Add a host to each zone for a pod that is reported as unschedulable. That is tried once for each pod."""
-    if not history.requires_action(ActionKind.REMOVE_OBSTACLE) and "add a kubernetes node" not in advice.lower():
+    if not history.requires_action(ActionKind.REMOVE_OBSTACLE) and "Add one" not in advice:
         return False
     waiting = {pod.name for pod in history.cluster.pods.values() if pod.machine is None} - history.got_hosts
     history.got_hosts |= waiting
@@ -214,6 +228,7 @@ _STEPS = {
     "adds hosts": _add_hosts,
     "resumes the rollout": _resume_rollout,
     "makes a decision": _decide,
+    "restarts hosts": _restart_hosts,
     "repairs disks": _repair_disks,
     "brings hosts back": _bring_hosts_back,
 }

@@ -67,6 +67,12 @@ class HangHistory(ScrubbedHistory):
             if (self.status.reason, self.status.message) != (before.reason, before.message):
                 self.note(f"  {self.status.reason}: {self.status.message}")
 
+    def _do(self, plan, observation, stop_after):
+        left_behind = super()._do(plan, observation, stop_after)
+        if left_behind:
+            self.watch()  # The operator has restarted.
+        return left_behind
+
     def note(self, text: str) -> None:
         self.trace.append(f"{self.now:%H:%M:%S} {text}")
 
@@ -139,4 +145,5 @@ def network(setup: Setup) -> HangHistory:
         spec["recovery"]["standingApproval"] = {"allVolumesVerified": True, "outOfService": {"rpo": "2m"}}
     history.spec = history.spec.model_validate(spec)
     history.generation += 1
+    history.watch()
     return history

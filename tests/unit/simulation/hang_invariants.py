@@ -39,6 +39,8 @@ class HangInvariants(Invariants):
     def __init__(self) -> None:
         super().__init__()
         self._could_commit_at: datetime | None = None
+        self._timed_out: set[str] = set()
+        """The keys of the services that were fenced on a timer."""
         self._removed: set[str] = set()
         """The IDs of the nodes that CCF has listed as removable."""
         self._undisturbed_attempt: int | None = None
@@ -61,9 +63,18 @@ class HangInvariants(Invariants):
         self._timed_fencing_needs_no_approval(history)
         self._running_nodes_keep_their_records(history)
         self._removed_nodes_do_not_serve(history)
+        self._working_nodes_do_not_count_as_absent(history)
         super().check_written(history)
 
     # Timed fencing
+
+    def rule_2_needed_nodes_are_not_stopped(self, history, name, uid, known) -> None:
+        """Allow timed fencing, which was checked when it was recorded. A delayed request cannot be withdrawn."""
+        record = known.node(name)
+        if record is None or record.stop is not StopReason.FENCED or known.service.public_key not in self._timed_out:
+            super().rule_2_needed_nodes_are_not_stopped(history, name, uid, known)
+        elif known is history.status and commits(history) and record.node_id in participants(history):
+            raise Violation(f"{name} is fenced while its service commits")
 
     def _begins_timed_fencing(self, history) -> bool:
         """Return whether this status fences a voter, although the nodes that may be running form a quorum."""
@@ -82,6 +93,7 @@ class HangInvariants(Invariants):
 
     def _committing_service_is_not_fenced(self, history) -> None:
         history.counts["timed fencing"] += 1
+        self._timed_out.add(history.status.service.public_key)
         wait = history.spec.recovery.fence_stuck_quorum_after
         if not wait:
             raise Violation("a service is fenced on a timer that is not set")
@@ -115,6 +127,20 @@ class HangInvariants(Invariants):
             if pod.process is not None and pod.process.node_id in removed and _has_missed_its_removal(pod, leader):
                 is_requested = pod.name in history.spec.rollout.replace
                 history.counts[f"unresponsive node removed {'on' if is_requested else 'without a'} request"] += 1
+
+    def _working_nodes_do_not_count_as_absent(self, history) -> None:
+        """The operator's own failure to reach a node is no evidence against it."""
+        working = participants(history)
+        unseen = {pod.process.node_id for pod in history.cluster.pods_and_orphans() if _is_unseen(history, pod)}
+        if not commits(history, without=frozenset(unseen)) or history.leader().node_id in unseen:
+            return
+        for pod in history.processes():
+            record = history.status.node(pod.name)
+            if record is None or record.absence is None or record.stop is not None or pod.deleting:
+                continue
+            is_trusted = record.node_id in working & history.leader().nodes()
+            if is_trusted and pod.process.log == history.leader().log:
+                raise Violation(f"{pod.name} works, but counts as absent: {record.absence.cause}")
 
     def _volume_has_one_writer(self, history) -> None:
         """A losing candidate is an exception. A joiner can start in another generation while it terminates."""
@@ -159,6 +185,10 @@ class HangInvariants(Invariants):
             record = history.status.node(pod.name)
             if record is not None and record.stop is StopReason.RETIRED and SERVICE_LABELS & pod.labels.keys():
                 raise Violation(f"a Service selects {pod.name} after its removal")
+
+
+def _is_unseen(history, pod) -> bool:
+    return pod.process is not None and not history.responds_to_operator(pod)
 
 
 def _has_missed_its_removal(pod, leader: Process) -> bool:

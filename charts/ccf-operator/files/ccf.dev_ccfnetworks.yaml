@@ -3868,6 +3868,48 @@ spec:
                       required:
                       - at
                       - node
+              commitStall:
+                description: Internal.
+                type: object
+                properties:
+                  since:
+                    description: Internal.
+                    type: string
+                    format: date-time
+                  confirmed:
+                    description: Internal.
+                    type: boolean
+                  seqno:
+                    description: Internal.
+                    type: integer
+                required:
+                - seqno
+                - since
+              connectionStall:
+                description: Internal.
+                type: object
+                properties:
+                  since:
+                    description: Internal.
+                    type: string
+                    format: date-time
+                  confirmed:
+                    description: Internal.
+                    type: boolean
+                  interface:
+                    description: Internal.
+                    type: string
+                  limit:
+                    description: Internal.
+                    type: integer
+                  relievedSince:
+                    description: Internal.
+                    type: string
+                    format: date-time
+                required:
+                - interface
+                - limit
+                - since
               governance:
                 description: Proposals, votes and recovery shares of the members. Set only while the members need to act.
                 type: object
@@ -6241,6 +6283,16 @@ spec:
                       type: string
                     failedSnapshot:
                       type: integer
+                    crash:
+                      description: Internal.
+                      type: object
+                      properties:
+                        outOfMemory:
+                          description: Internal.
+                          type: boolean
+                        memory:
+                          description: Internal.
+                          type: string
                     candidates:
                       type: object
                       additionalProperties:

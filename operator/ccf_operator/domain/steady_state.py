@@ -102,7 +102,7 @@ def _with_deadlines(context: ReadOnlyContext, nodes: tuple[SteadyNode, ...], mar
     """Return an idle network with the time and the seqno at which it needs a reconcile."""
     status = context.status
     due = next_confirmation(context)
-    backlogs = (backlog_seqno(context.spec, present_check(status, record)) for record in status.live_nodes())
+    backlogs = (backlog_seqno(context.spec, present_check(status, record)) for record in status.current_nodes())
     scrub_at = min((it for it in backlogs if it is not None and it > mark.tx_id.seqno), default=None)
     return SteadyNetwork(nodes, mark, due and max(due, context.now + MARK_INTERVAL), scrub_at)
 

@@ -102,6 +102,7 @@ def test_node_that_only_the_operator_cannot_reach_is_kept(is_busy):
             history.write()
             history.write()
         assert new_nodes_within(history, 45) == 0
+        assert is_busy or history.status.node(node.pod).absence is None
 
 
 def test_node_that_returns_restarts_the_wait():

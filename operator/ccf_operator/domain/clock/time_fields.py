@@ -51,8 +51,11 @@ TIME_FIELDS: Mapping[str, TimeRole] = {
     "Candidate.retry_at": TimeRole.DEADLINE,
     "Candidate.silent_since": TimeRole.WAIT,
     "Candidate.started_at": TimeRole.REPORTED_WAIT,
+    "CommitStall.since": TimeRole.WAIT,
     "Condition.last_transition_time": TimeRole.WAIT,
     "Configuration.seen_at": TimeRole.REPORTED_WAIT,  # It can come from the annotation of a PVC.
+    "ConnectionStall.relieved_since": TimeRole.WAIT,
+    "ConnectionStall.since": TimeRole.WAIT,
     "DecisionRecord.at": TimeRole.FIXED,
     "Ended.at": TimeRole.WAIT,  # It ends a loss window, so `steps.clock` removes the start of that window.
     "HighWaterMark.confirmed_at": TimeRole.EVIDENCE,  # `steps.clock` applies a smaller tolerance.

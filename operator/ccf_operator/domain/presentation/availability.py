@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from ccf_operator.api.node_status import NodeRecord, UnhealthyReason
+from ccf_operator.api.reasons import Reason
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.records import receives_traffic
 from ccf_operator.domain.presentation.conditions import ConditionType
 from ccf_operator.model import names
 
-_OUTAGE_REASONS = ("ConnectionLimitReached", "CommitsStalled")
+_OUTAGE_REASONS = (Reason.CONNECTION_LIMIT_REACHED, Reason.COMMITS_STALLED)
 """The reasons of the Ready condition with which clients fail although the service has a quorum."""
 
 _STILL_TAKES_PART = (UnhealthyReason.LEDGER_DAMAGED, UnhealthyReason.CLOCK_SKEWED)

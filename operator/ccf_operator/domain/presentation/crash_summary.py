@@ -55,7 +55,7 @@ def _raise_memory(context: ReadOnlyContext, crash: AttemptCrash) -> Message:
 
 def _find_cause(context: ReadOnlyContext) -> Message:
     kubectl = commands_for(context).kubectl
-    logs = "\n".join(kubectl("logs", "-f", record.name, "-c", "ccf") for record in context.status.live_nodes())
+    logs = "\n".join(kubectl("logs", "-f", record.name, "-c", "ccf") for record in context.status.current_nodes())
     events = Step(
         "If the pods were evicted or killed, raise the memory in spec.pods.resources. To check that, run:",
         kubectl("events", "--types=Warning"),

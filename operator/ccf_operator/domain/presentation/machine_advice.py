@@ -8,6 +8,7 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod
+from ccf_operator.domain.membership.joiner_planning import is_machine_available
 from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.nodes.termination import may_be_running
 from ccf_operator.domain.nodes.unreported import nodes_without_pods, unreported_nodes
@@ -74,14 +75,17 @@ def advise_on_machines(context: ReadOnlyContext, records: Iterable[NodeRecord]) 
 
 
 def is_stuck_terminating(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Return whether a node's pod is deleted, but a working kubelet still reports the node as running."""
+    """Return whether a node's pod is deleted, but a working kubelet still reports CCF or `stage` as running."""
     pod = context.pod(record)
-    return pod is not None and pod.deleting and is_reported_running(context, record)
+    if pod is None or not pod.deleting:
+        return False
+    is_staging = pod.stage.running and is_machine_available(context.observation.machines, pod.machine or "")
+    return is_staging or is_reported_running(context, record)
 
 
 def restart_machines(nodes: Sequence[NodeRecord]) -> Step:
     """Return the step that ends processes which cannot be killed."""
-    pods = listed("pod", [record.name for record in nodes])
+    pods = listed("pod", [record.pod_name for record in nodes])
     machines = sorted({record.machine.name for record in nodes if record.machine is not None})
     return Step(
         f"A process cannot exit while its disk hangs. If {pods} cannot terminate, repair the storage, and do not "

@@ -58,7 +58,7 @@ def _commit_steps(facts: Facts) -> list[Step]:
     if facts.has_copying_voter:
         steps.append(Step("A new node is copying the ledger. Wait while its log shows progress."))
     kubectl = commands_for(context).kubectl
-    logs = (kubectl("logs", record.name, "-c", "ccf", "--tail=50") for record in context.status.live_nodes())
+    logs = (kubectl("logs", record.name, "-c", "ccf", "--tail=50") for record in context.status.current_nodes())
     check = (
         f"Check the backup nodes' disks, and that large packets pass between the nodes on port {names.NODE_PORT}. "
         "Commits resume when a majority catches up. To look for errors, run:"

@@ -67,6 +67,21 @@ def _end_hangs(history, pick, how):
             history.cluster.power_on(pod.machine)
 
 
+def _flap(history, pick, how):
+    """Hung processes resume and commit between two reconciles, and then hang again."""
+    hung = [pod.process for pod in history.processes() if pod.process.frozen]
+    for is_frozen in (False, True):
+        for process in hung:
+            process.frozen = is_frozen
+        history.pass_time(1)
+        history.write()
+
+
+def _hang_newest(history, pick, how):
+    """Apply any hang to the newest node, which is often a joiner or a candidate."""
+    list(HANGS.values())[pick % len(HANGS)](history, -1, 7)
+
+
 def _run_until(has_happened):
     """Run until a short-lived state, and up to two reconciles longer, so that the next event meets that state."""
 
@@ -107,6 +122,8 @@ _HARMLESS = {
     "until joiner": _run_until(lambda status: any(record.joined_at is None for record in status.live_nodes())),
     "until removal": _run_until(lambda status: any(record.stop is StopReason.RETIRED for record in status.nodes)),
     "until attempt": _run_until(lambda status: status.attempt is not None),
+    "until winner": _run_until(lambda status: status.attempt is not None and status.attempt.winner is not None),
+    "run briefly": lambda history, pick, how: history.run(WAIT / 2),
     "crash operator": _crash_operator,
 }
 _HANDLERS = {
@@ -114,6 +131,8 @@ _HANDLERS = {
     **_HARMLESS,
     "exit": _on_working_node(lambda history, pod: history.kill(pod.name)),
     "hide": _set("mute"),
+    "flap": _flap,
+    "hang newest": _hang_newest,
     "cut all off": _cut_all_off,
 }
 _NO_FAULTS = frozenset({*_HARMLESS, "write", "pass", "passes", "trust", "accept", "conflicts"})

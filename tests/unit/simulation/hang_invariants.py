@@ -84,7 +84,7 @@ class HangInvariants(Invariants):
             for record in status.live_nodes()
             if record.stop is StopReason.FENCED and self._nodes[record.name].stop is None
         }
-        if not fenced or status.attempt is None or status.attempt.start is not None:
+        if not fenced or status.attempt is None:
             return False
         nodes = [node for node in history.ccf.processes.values() if service_of(node.log) == status.service.public_key]
         newest = max(nodes, key=lambda node: (node.alive, last_tx_id(node.log)))

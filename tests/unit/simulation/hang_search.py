@@ -18,13 +18,13 @@ from unit.simulation.shrinking import shrink
 
 _THEMES = (
     tuple(HANGS),
-    ("end hangs",),
+    ("end hangs", "flap"),
     ("kill", "delete", "exit", "torn pass"),
     ("power", "power cut", "reboot"),
     ("partition", "cut all off", "cut", "slow", "lag"),
     ("operator cut off", "hide", "late answers"),
     ("crash operator", "time", "conflicts", "refuse"),
-    ("new image", "replace", "pause", "evict", "drain", "cordon"),
+    ("new image", "replace", "pause", "evict", "drain", "cordon", "nodes", "stuck"),
 )
 """A history draws its other faults from two of these, which makes it likely that related faults meet."""
 _CLOUD = ("replace host", "reclaim host", "zone failure", "capacity", "day", "delete surplus")
@@ -62,7 +62,11 @@ def _random_plot(random: Random, nodes: int) -> list[tuple[str, ...]]:
     no_majority = [*[hang] * minority, write, (*hang, "exit"), ("run",), ending]
     hidden_majority = [("cut off", "drop incoming", "exit"), *[("hide",)] * random.randint(1, nodes - 1), ("run",)]
     late_return = [silence, ("until removal",), *[crash] * minority, ("exit", "hang"), ("until attempt",), ending]
-    return random.choices((replacement, stuck, no_majority, hidden_majority, late_return), (6, 6, 3, 2, 3))[0]
+    flapping = [("hang",), *[crash] * minority, ("run briefly",), ("flap", "time"), ("run",)]
+    hung_joiner = [(*hang, "exit", "new image"), ("until joiner",), ("hang newest",), ("run",), ending]
+    hung_recovery = [*[crash] * (minority + 1), ("until attempt", "until winner"), hang, ("run",), ending]
+    others = [no_majority, hidden_majority, late_return, flapping, hung_joiner, hung_recovery]
+    return random.choice([replacement, stuck] * 3 + others)
 
 
 def script_of(seed: int) -> Script:
@@ -70,6 +74,8 @@ def script_of(seed: int) -> Script:
     setup = _random_setup(random)
     themes = random.sample(_THEMES, 2) + [_CLOUD] * setup.cloud
     plot = _random_plot(random, setup.nodes)
+    if random.random() < 0.25:
+        plot += [("run",), *_random_plot(random, setup.nodes)]
     for _ in range(random.randrange(4)):
         position = random.randint(0, len(plot))
         plot[position:position] = [random.choice(themes), ("pass", "write", "passes", "trust")]

@@ -35,3 +35,24 @@ def test_histories_reach_the_states_that_their_invariants_check(steps, counted):
     history, error = play(Script(Setup(), event_sequence(*steps)))
     assert error is None
     assert history.counts[counted]
+
+
+_REGRESSIONS = {
+    "loser_on_hung_disk": Script(Setup(spare_hosts=0), event_sequence("hang disk", "hang disk"), patience=2),
+    "recovered_node_on_dead_host": Script(
+        Setup(), event_sequence(("hang disk", 5, 3), ("reboot", 30, 1), ("run", 0, 1), ("dead host", 17, 0)), patience=2
+    ),
+    "joiner_of_failed_attempt": Script(
+        Setup(cloud=True, durability="Periodic", agents=False),
+        event_sequence(
+            *(("power", 5, 2), ("end hangs", 6, 1), ("exit", 6, 0), ("exit", 9, 7)),
+            *(("until attempt", 0, 7), ("passes", 0, 2), ("isolate host", 15, 2)),
+        ),
+        patience=2,
+    ),
+}
+
+
+@pytest.mark.parametrize("name", _REGRESSIONS)
+def test_history_that_once_failed_heals_or_names_a_step_that_works(name):
+    assert replay(_REGRESSIONS[name])

@@ -530,7 +530,9 @@ class History:
             mode="json", by_alias=True, include={"required_action", "nodes", "configuration"}
         )
         asked = {record["nodeId"] for record in nodes_to_trust(status)}
-        trusted = asked & {p.process.node_id for p in self.processes() if p.process and p.process.registered}
+        on_dead_hosts = [pod for pod in self.processes(running=False) if not self._reachable(pod)]
+        pods = (*self.processes(), *on_dead_hosts)
+        trusted = asked & {pod.process.node_id for pod in pods if pod.process and pod.process.registered}
         # For a node without a known pod, an administrator is asked, and the target is the node's ID.
         removed = {*node_ids_to_remove(status), *self.status.required_action.targets}
         nodes = (leader.nodes() | trusted) - removed

@@ -42,6 +42,17 @@ _REGRESSIONS = {
     "recovered_node_on_dead_host": Script(
         Setup(), event_sequence(("hang disk", 5, 3), ("reboot", 30, 1), ("run", 0, 1), ("dead host", 17, 0)), patience=2
     ),
+    "recovered_nodes_on_hung_disks": Script(
+        Setup(),
+        event_sequence(
+            ("exit", 29, 5), ("exit", 19, 0), ("until attempt", 0, 5), ("hang disk", 5, 3), ("hang disk", 9, 7)
+        ),
+    ),
+    "joiner_on_dead_host": Script(
+        Setup(operator_member=False, spare_hosts=0),
+        event_sequence(("dead host", 10, 0), ("run", 0, 5), ("end hangs", 0, 4), ("run", 0, 2), ("power", 10, 0)),
+        patience=2,
+    ),
     "joiner_of_failed_attempt": Script(
         Setup(cloud=True, durability="Periodic", agents=False),
         event_sequence(

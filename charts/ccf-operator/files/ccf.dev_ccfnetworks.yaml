@@ -1666,7 +1666,8 @@ spec:
                   replaceUnresponsiveAfter:
                     description: How long a node may take no part in the service before the operator replaces it, for example
                       because it hangs or is cut off from the primary. The other nodes must form a quorum. The default is
-                      5m, and the operator always waits at least 30s. With 0s, it replaces such a node only on request.
+                      5m, and the operator always waits at least 30s. With 0s, it replaces such a node only on request or
+                      for a drain.
                     type: string
                     maxLength: 32
                     x-kubernetes-validations:
@@ -4247,6 +4248,9 @@ spec:
                       required:
                       - reason
                       - since
+                    replacesUnhealthy:
+                      description: Internal.
+                      type: boolean
                     absence:
                       description: Set while the node takes no part in the service. After 30 seconds, the node counts as failed.
                       type: object

@@ -512,6 +512,9 @@ class NodeRecord(StatusModel):
     unhealthy: Unhealthy | None = Field(
         default=None, description="A problem for which the operator replaces the node if it persists."
     )
+    replaces_unhealthy: Internal[bool | None] = Field(
+        default=None, description="Whether the node joined in place of an unhealthy or absent node."
+    )
     absence: NodeAbsence | None = Field(
         default=None,
         description="Set while the node takes no part in the service. After 30 seconds, the node counts as failed.",

@@ -477,7 +477,7 @@ class Rollout(ApiModel):
         default=None,
         description="How long a node may take no part in the service before the operator replaces it, for example "
         "because it hangs or is cut off from the primary. The other nodes must form a quorum. The default is 5m, and "
-        "the operator always waits at least 30s. With 0s, it replaces such a node only on request.",
+        "the operator always waits at least 30s. With 0s, it replaces such a node only on request or for a drain.",
     )
 
 

@@ -14,7 +14,7 @@ from datetime import datetime, timedelta
 
 from ccf_operator.api.node_status import NodeRecord, UnhealthyReason
 from ccf_operator.api.service_status import HighWaterMark, Verdict
-from ccf_operator.api.status import Phase
+from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.ccf.node_responses import Ack, ConsensusDetails
 from ccf_operator.ccf.states import LeadershipState
 from ccf_operator.domain.archive.standby import silent_since
@@ -89,8 +89,7 @@ def steady_network(context: ReadOnlyContext) -> SteadyNetwork | None:
         return None
     nodes = [_steady_node(context, record) for record in records]
     # The network is not idle while it has another helper pod, or while CCF lists a node that must be removed.
-    removed = {record.name for record in status.live_nodes() if status.is_removed(record)}
-    if pods - removed != {record.name for record in records} or _lists_other_nodes(context, records):
+    if _has_other_pods(status, pods) or _lists_other_nodes(context, records):
         return None
     steady = tuple(node for node in nodes if node is not None)
     if not steady or len(steady) != len(nodes):
@@ -147,6 +146,11 @@ def _has_unfinished_work(context: ReadOnlyContext) -> bool:
     if status.commit_stall is not None or status.connection_stall is not None:
         return True
     return _awaits_archive(context)
+
+
+def _has_other_pods(status: NetworkStatus, pods: set[str]) -> bool:
+    """Return whether a pod belongs to no live node. A removed node can stay, because its exit causes a notification."""
+    return not pods <= {record.name for record in status.live_nodes()}
 
 
 def _pods_without_continuous_helpers(observation: Observation) -> set[str]:

@@ -9,7 +9,7 @@ from ccf_operator.api.status import Phase
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.joiner_planning import unused_volumes
 from ccf_operator.model.durations import Duration
-from unit.simulation import governed
+from unit.simulation import governed, hang_history
 from unit.simulation.cloud import production_network
 from unit.simulation.kubernetes_model import IMAGE, IMAGES
 from unit.simulation.running_service import backups, primary, run_for
@@ -198,6 +198,30 @@ def test_replacement_that_also_hangs_is_not_replaced_in_a_loop():
     assert f"replace bank {new}" in history.status.required_action.command
 
 
+def test_fault_that_follows_the_primary_replaces_each_node_once():
+    history = hang_history.network(hang_history.Setup())
+    for _ in range(4):
+        if history.is_healthy():
+            primary(history).frozen = True
+            history.run(170)
+    assert history.status.counters.next_node <= 6
+
+
+def test_members_replace_a_failed_node_before_the_service_grows():
+    history, node = with_fault(history=opened())
+    change_spec(history, nodes=4)
+    run_for(history, 400)
+    assert history.status.rollout.remove == [node.node_id]
+
+
+def test_node_that_keeps_lagging_adds_no_fault_tolerance():
+    history = production_network("aabbcc")
+    backups(history)[0].slow = True
+    history.write()
+    run_for(history, 120)
+    assert history.status.placement.survives_host_loss is False
+
+
 def test_joiner_that_loads_a_snapshot_for_long_is_kept():
     history = production_network("aabbcc")
     history.watch()
@@ -260,6 +284,26 @@ def test_recovery_starts_no_joiner_on_the_volume_of_a_removed_node():
     run_for(history, 60, pause=2)
     assert history.status.attempt.winner is not None
     assert volume not in {one.name for one in unused_volumes(Draft.of(history.observe()))}
+
+
+def test_deletion_names_the_removed_node_that_it_waits_for():
+    history, node = with_removed_node_on_a_hung_disk()
+    history.deleting = True
+    run_for(history, 120)
+    assert history.status.required_action.targets == [node.pod]
+
+
+def test_lost_status_is_rebuilt_although_a_removed_node_reports_an_earlier_service():
+    history, node = with_fault(history=hang_history.network(hang_history.Setup()))
+    history.cluster.machines[history.cluster.pods[node.pod].machine].cut = True
+    history.run(200)
+    history.start_recovery()
+    history.run(200)
+    node.frozen = False
+    history.run(30)
+    history.lose_status()
+    history.run(100)
+    assert history.is_healthy(), history.status.message
 
 
 def test_joiners_that_die_while_they_catch_up_get_a_backoff():

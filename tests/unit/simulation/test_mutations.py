@@ -2273,6 +2273,20 @@ MUTATIONS = (
             {"fault": "hanging pod"},
         ),
     ),
+    Mutation(
+        40,
+        "a snapshot load is fenced",
+        "domain.decisions.timed_fencing.joiner_obstacle",
+        lambda _context: None,
+        UnitTest("simulation.test_stuck_quorum", "test_quorum_that_waits_for_a_long_snapshot_load_is_not_fenced"),
+    ),
+    Mutation(
+        40,
+        "the survivor is fenced although no candidate can start",
+        "domain.decisions.timed_fencing.recovery_obstacle",
+        lambda _context: None,
+        UnitTest("simulation.test_stuck_quorum", "test_nothing_is_fenced_while_the_api_server_refuses_new_pods"),
+    ),
 )
 
 

@@ -1,10 +1,13 @@
 """The operator fences a stuck quorum after the configured wait, and only if that is safe (rule 40)."""
 
+from dataclasses import replace
+
 import pytest
 
 from ccf_operator.api.decision import Action
 from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.api.status import Phase
+from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.domain.effects import CreateNode
 from ccf_operator.model.durations import Duration
 from unit.simulation import hang_history
@@ -134,7 +137,19 @@ def test_commit_between_two_reconciles_restarts_the_wait():
     assert_nothing_stops(history, WAIT - 25)
 
 
+def taint_host(history, record):
+    hosts = tuple(replace(it, schedulable=it.name != record.machine.name) for it in history.cluster.host_views())
+    history.cluster.host_views = lambda: hosts
+
+
+def record_disk_error(history, record):
+    check = LedgerCheck(at=history.now, generation=record.generation, failure="DiskError", problem="Input/output error")
+    history.status.volume(record.volume).check = check
+
+
 OBSTACLES = {
+    "tainted host": taint_host,
+    "disk error": record_disk_error,
     "lost volume": lambda history, record: history.lose_claim(record.volume),
     "cordoned host": lambda history, record: setattr(history.cluster.machines[record.machine.name], "cordoned", True),
     "dead host": lambda history, record: history.cluster.power_off(record.machine.name),
@@ -162,6 +177,19 @@ def test_nothing_is_fenced_while_a_silent_joiner_may_have_been_trusted():
     assert_nothing_stops(history)
 
 
+def test_quorum_that_waits_for_a_long_snapshot_load_is_not_fenced():
+    history = network()
+    first, second = backups(history)
+    history.ccf.next_joiners_get = [2]
+    history.kill(first.pod)
+    run_for(history, 60)
+    joiner = history.processes()[-1].process
+    assert joiner.node_id in history.trusted()
+    joiner.frozen = True
+    history.kill(second.pod)
+    assert_nothing_stops(history)
+
+
 def test_nothing_is_fenced_while_the_api_server_refuses_new_pods():
     history = network()
     history.refused = frozenset({CreateNode})
@@ -169,6 +197,7 @@ def test_nothing_is_fenced_while_the_api_server_refuses_new_pods():
     run_for(history, 30)
     crash_one_and_hang_one(history)
     assert_nothing_stops(history)
+    assert "A recovery may not finish" in history.status.next_step
 
 
 def test_one_command_recovers_two_hung_nodes_while_a_replacement_is_unschedulable():

@@ -23,6 +23,7 @@ from ccf_operator.domain.helper_pods.policy import Kind, kind_of
 from ccf_operator.domain.nodes.ledger_sources import is_known_as_damaged
 from ccf_operator.domain.nodes.termination import MACHINE_EVIDENCE
 from ccf_operator.domain.observation import PodView
+from ccf_operator.domain.quorum.node_verdict import has_failed
 from ccf_operator.model import names
 
 DAMAGE_REPORT_TIMEOUT = timedelta(minutes=1)
@@ -57,6 +58,9 @@ def _record_progress(status: CCFBackupStatus, view: BackupView, pod: PodView) ->
     if _is_kubernetes_node_lost(view):
         record_failure(status, f"The copier pod was lost with the Kubernetes node that ran {status.node}.", view.now)
         return False
+    if _has_node_failed(view):
+        record_failure(status, f"Node {status.node} has failed, so the copier pod on its volume may hang.", view.now)
+        return False
     if pod.scanner.running:
         set_incomplete(
             status, BackupReason.COPYING, f"The copier pod is copying the ledger of node {status.node}.", view.now
@@ -74,6 +78,11 @@ def _is_kubernetes_node_lost(view: BackupView) -> bool:
     """
     node = view.network.node(view.status.node or "") if view.network is not None else None
     return node is not None and node.ended is not None and node.ended.evidence in MACHINE_EVIDENCE
+
+
+def _has_node_failed(view: BackupView) -> bool:
+    node = view.network.node(view.status.node or "") if view.network is not None else None
+    return node is not None and has_failed(node, view.now)
 
 
 def _awaits_network(view: BackupView, pod: PodView) -> bool:

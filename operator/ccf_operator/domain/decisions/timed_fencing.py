@@ -7,25 +7,29 @@ to finish without the unresponsive nodes and without any approval.
 from __future__ import annotations
 
 from ccf_operator.api.attempt_status import ArchiveClaimState
-from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.node_status import AbsenceCause, NodeRecord
 from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.api.spec import RecoveryMode
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.api.volume_status import ScrubFailure
 from ccf_operator.domain.archive.claim import archive_claim_obstacle, needs_archive_claim, owner_check_pod
 from ccf_operator.domain.archive.pods import failure_of, site_name
 from ccf_operator.domain.cluster.deletions import why_not_readable
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions import start_recovery
 from ccf_operator.domain.effects import CreateNode, DeletePod, ReleasePod, UngatePod
-from ccf_operator.domain.membership.joiner_planning import is_cordoned, is_machine_available
+from ccf_operator.domain.membership.joiner_planning import accepts_pods
 from ccf_operator.domain.nodes.durability import is_sync_stuck
 from ccf_operator.domain.nodes.image_refusals import may_start_candidate
 from ccf_operator.domain.nodes.ledger_sources import is_known_as_damaged
 from ccf_operator.domain.nodes.liveness import is_reported_running
+from ccf_operator.domain.nodes.records import voting_node_ids
+from ccf_operator.domain.nodes.scrubbing import present_check
 from ccf_operator.domain.protection.opening_hold import nodes_to_check
 from ccf_operator.domain.protection.platform import nodes_not_on_snp, requires_snp
 from ccf_operator.domain.quorum.quorum_loss import Deadlock, QuorumLoss, deciding_minority
 from ccf_operator.domain.quorum.stuck_quorum import leaderless_nodes
-from ccf_operator.domain.quorum.survivors import is_being_fenced
+from ccf_operator.domain.quorum.survivors import is_being_fenced, nodes_without_answer
 from ccf_operator.domain.recovery.data_loss.assessment import doubt_despite_trusted_disks
 from ccf_operator.domain.recovery.fencing import may_still_answer
 from ccf_operator.domain.recovery.next_attempt import is_latest_generation, survivors_to_keep
@@ -64,13 +68,27 @@ def is_wait_over(context: ReadOnlyContext) -> bool:
 def fencing_obstacle(context: ReadOnlyContext) -> str | None:
     """Return why the operator leaves a stuck quorum to an administrator, or None if it knows no reason."""
     return (
-        policy_obstacle(context)
-        or ledger_obstacle(context)
-        or start_recovery.obstacle(context)
+        policy_obstacle(context) or joiner_obstacle(context) or ledger_obstacle(context) or recovery_obstacle(context)
+    )
+
+
+def recovery_obstacle(context: ReadOnlyContext) -> str | None:
+    """Return what would block a recovery, its archive claim or its opening, even if an administrator started it."""
+    return (
+        start_recovery.obstacle(context)
         or _pod_obstacle(context)
         or _archive_obstacle(context)
         or _opening_obstacle(context)
     )
+
+
+def joiner_obstacle(context: ReadOnlyContext) -> str | None:
+    """Return an obstacle if the quorum may only be waiting for a new node to load its snapshot."""
+    voters = voting_node_ids(context.status)
+    for record in nodes_without_answer(context):
+        if record.joined_at is None and record.node_id in voters and is_reported_running(context, record):
+            return f"Node {record.name} has never caught up, and may be loading a snapshot."
+    return None
 
 
 def policy_obstacle(context: ReadOnlyContext) -> str | None:
@@ -125,11 +143,17 @@ def _has_whole_ledger(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 
 def _can_run_candidate(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    machines = context.observation.machines
     full = {one.object_name for one in context.status.obstacles if one.reason == ObstacleReason.VOLUME_FULL}
-    if record.machine is None or record.volume in full or why_not_readable(context, record.volume) is not None:
+    if record.volume in full or _has_disk_failed(context.status, record) or why_not_readable(context, record.volume):
         return False
-    return is_machine_available(machines, record.machine.name) and not is_cordoned(machines, record.machine.name)
+    return record.machine is not None and accepts_pods(context.observation, record.machine.name)
+
+
+def _has_disk_failed(status: NetworkStatus, record: NodeRecord) -> bool:
+    check = present_check(status, record)
+    if check is not None and check.failure is ScrubFailure.DISK_ERROR:
+        return True
+    return record.absence is not None and record.absence.cause is AbsenceCause.DISK_HUNG
 
 
 def _pod_obstacle(context: ReadOnlyContext) -> str | None:

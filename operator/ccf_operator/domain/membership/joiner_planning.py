@@ -33,7 +33,7 @@ from ccf_operator.domain.nodes.outdated_pods import is_claim_unbound
 from ccf_operator.domain.nodes.published_names import published_host
 from ccf_operator.domain.nodes.scrubbing import lacks_snapshot_for_upgrade
 from ccf_operator.domain.nodes.volume_use import known_ledger_bytes
-from ccf_operator.domain.observation import MachineView
+from ccf_operator.domain.observation import MachineView, Observation
 from ccf_operator.domain.placement.arrivals import TENTATIVE_SURGE_WAIT, Arrival, place_joiner
 from ccf_operator.domain.placement.departures import Outgoing
 from ccf_operator.domain.placement.topology import other_hosts
@@ -176,6 +176,16 @@ def is_cordoned(machines: Mapping[str, MachineView] | None, machine: str) -> boo
     """Return whether a Kubernetes node accepts no new pods because it is being drained or soon will be."""
     found = (machines or {}).get(machine)
     return found is not None and found.cordoned
+
+
+def accepts_pods(observation: Observation, machine: str) -> bool:
+    """Return whether a Kubernetes node works, and is not known to have a cordon or a taint that repels new pods."""
+    is_tainted = any(host.name == machine and not host.schedulable for host in observation.hosts or ())
+    return (
+        is_machine_available(observation.machines, machine)
+        and not is_cordoned(observation.machines, machine)
+        and not is_tainted
+    )
 
 
 @dataclass(frozen=True)

@@ -186,7 +186,7 @@ RULES = (
         Rule(Phase.DEGRADED, Reason.NODES_SILENT, lambda f: f.verdict is Verdict.DEGRADED),
         Rule(Phase.RUNNING, Reason.ROLLOUT_STOPPED, lambda f: f.has_rollout_failed),
         Rule(Phase.RUNNING, Reason.ROLLING_OUT, lambda f: f.is_rolling_out),
-        # These follow the rollout, because a GitOps tool would give up on the change that ends the stall.
+        # These follow the rollout, because a GitOps tool would abandon the change that ends the stall.
         Rule(
             Phase.RUNNING,
             Reason.COMMITS_STALLED,

@@ -17,7 +17,7 @@ from ccf_operator.domain.nodes.records import trusted_node_ids
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.placement.spread import best_spread, critical_domains, nodes_per_domain
 from ccf_operator.domain.placement.topology import domain_of, schedulable_hosts
-from ccf_operator.domain.quorum.node_verdict import is_working
+from ccf_operator.domain.quorum.node_verdict import adds_fault_tolerance
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.quorum.service import view_recorded_service
 from ccf_operator.model.labels import HOSTNAME, ZONE
@@ -57,11 +57,9 @@ def placement_outlook(context: ReadOnlyContext) -> Outlook | None:
     has_quorum = status.quorum.verdict in (Verdict.HEALTHY, Verdict.DEGRADED)
     if not (is_running and has_quorum and trusted) or context.observation.deleting:
         return None
-    voters = [record for record in status.live_nodes() if record.node_id in trusted]
-    # A healthy quorum tolerates a short silence, so that the result does not change with every missed answer.
-    if status.quorum.verdict is Verdict.DEGRADED:
-        observed = view_recorded_service(context)
-        voters = [record for record in voters if is_working(observed, record, context.now)]
+    observed = view_recorded_service(context)
+    members = (record for record in status.live_nodes() if record.node_id in trusted)
+    voters = [record for record in members if adds_fault_tolerance(context, observed, record)]
     if not voters:
         return None
     exposures = {domain: _exposure(context.observation, voters, len(trusted), key) for domain, key in _KEYS.items()}

@@ -117,8 +117,9 @@ def advise_on_room(context: ReadOnlyContext) -> Message | None:
         return for_person(ActionKind.REMOVE_OBSTACLE, add, targets=[f"Pod {joiner.name}"])
     if is_stuck_terminating(context, record):
         return for_person(ActionKind.RELEASE_MACHINES, add, restart_machines([record]), targets=[record.name])
-    if not has_reliable_quorum(context, view_recorded_service(context)):
-        return None
+    observed = view_recorded_service(context)
+    if observed.foreign_followers or not has_reliable_quorum(context, observed):
+        return None  # The replies of a foreign node can be rejections.
     delete = commands_for(context).delete_pods([record.name])
     stop = Step(f"Alternatively, stop node {record.name} to make room. The other nodes form a quorum:", delete)
     return for_person(ActionKind.END_NODES, add, stop, targets=[record.name], command=delete)

@@ -34,6 +34,7 @@ from ccf_operator.domain.presentation import (
 )
 from ccf_operator.domain.presentation.crash_summary import add_crashes
 from ccf_operator.domain.presentation.fallbacks import describe_fallbacks
+from ccf_operator.domain.presentation.machine_advice import is_stuck_terminating, restart_machines
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
@@ -50,6 +51,7 @@ from ccf_operator.domain.presentation.write_check_summary import (
     ledger_not_on_volume,
     survivors_kept,
 )
+from ccf_operator.domain.recovery.fencing import STOPPING
 from ccf_operator.model import names
 
 DELETING = "The operator is terminating the nodes. The volumes are kept."
@@ -223,7 +225,7 @@ def _operator_isolated(context: ReadOnlyContext) -> Message:
 def _deleted(context: ReadOnlyContext, deletion: Deletion | None) -> Message:
     """Explain how to keep, or how to release, the ledgers that would be deleted with the last pods."""
     if deletion is None:
-        return Message(DELETING)
+        return Message(DELETING).with_advice(_advise_on_slow_deletion(context))
     message = Message("The operator is terminating the nodes.").with_details(deletion.message)
     held = sorted(pods_holding_claims(context.observation))
     if not held:
@@ -235,6 +237,14 @@ def _deleted(context: ReadOnlyContext, deletion: Deletion | None) -> Message:
     release = "\n".join([*commands, kubectl("delete", "pod", *helpers)] if helpers else commands)
     discard = Step("To delete the pods without keeping the ledgers, which cannot be undone, run:", release)
     return message.with_advice(for_person(ActionKind.KEEP_VOLUMES, Step(deletion.remedy), discard))
+
+
+def _advise_on_slow_deletion(context: ReadOnlyContext) -> Message | None:
+    stuck = [record for record in context.status.live_nodes() if is_stuck_terminating(context, record)]
+    status = context.status
+    if not stuck or status.phase is not Phase.DELETING or context.now - (status.phase_since or context.now) <= STOPPING:
+        return None
+    return for_person(ActionKind.RELEASE_MACHINES, restart_machines(stuck), targets=[record.name for record in stuck])
 
 
 def add_deletion_advice(message: Message, deletion: Deletion | None) -> Message:

@@ -115,7 +115,9 @@ def _advise_on_hung_nodes(context: ReadOnlyContext) -> Message:
     ]
     if unclear := unreported_nodes(context, living):
         return release_machines(context, unclear)
-    gone = [record for record in living if context.pod(record) is None]
+    gone = [record for record in living if (pod := context.pod(record)) is None or pod.deleting]
+    if gone and gone == living:
+        return release_machines(context, gone)
     pods = [record.name for record in living if record not in gone]
     delete = commands_for(context).delete_pods(pods) if pods else None
     unheard = [record for record in living if is_running_unheard(context, record)]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from ccf_operator.api.decision import Action
 from ccf_operator.api.node_status import AbsenceCause
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.decisions.timed_fencing import fencing_obstacle
+from ccf_operator.domain.decisions.timed_fencing import fencing_obstacle, joiner_obstacle, recovery_obstacle
 from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.nodes.unresponsive import unresponsive_nodes
 from ccf_operator.domain.presentation.failed_nodes_advice import diagnose
@@ -25,20 +25,25 @@ def advise_on_stuck_quorum(context: ReadOnlyContext, observed: ServiceView) -> M
     silent = silent_nodes(context, observed)
     if not is_quorum_stuck(context, observed):
         return None
-    obstacle = fencing_obstacle(context)
-    if obstacle is None:
-        plan = f"The operator starts a recovery once this has lasted {context.spec.recovery.fence_stuck_quorum_after}."
-    else:
-        plan = f"The operator does not start a recovery automatically. {obstacle}"
-    finding = Step(f"The responding nodes show that the service has no quorum, so no write succeeds. {plan}")
+    finding = _describe_plan(context)
     if not all(is_reported_running(context, record) for record in silent):
-        return advise_on_suspected_loss(context, observed).preceded_by(finding)
+        return advise_on_suspected_loss(context, observed).preceded_by(*finding)
     start = start_recovery(
         context,
         "The service continues if the unresponsive nodes return. To terminate all nodes and recover it now, run:",
     )
     checks = describe_hangs(context, observed) or check_node_network(context.observation)
-    return for_decision(Action.START, finding, *checks, start)
+    return for_decision(Action.START, *finding, *checks, start)
+
+
+def _describe_plan(context: ReadOnlyContext) -> list[Step]:
+    finding = "The responding nodes show that the service has no quorum, so no write succeeds."
+    if (blocker := recovery_obstacle(context)) is not None:
+        return [Step(finding), Step(f"A recovery may not finish. {blocker} Resolve that before you start one.")]
+    if (obstacle := joiner_obstacle(context) or fencing_obstacle(context)) is not None:
+        return [Step(f"{finding} The operator does not start a recovery automatically. {obstacle}")]
+    wait = context.spec.recovery.fence_stuck_quorum_after
+    return [Step(f"{finding} The operator starts a recovery once this has lasted {wait}.")]
 
 
 def describe_hangs(context: ReadOnlyContext, observed: ServiceView) -> list[Step]:

@@ -8,7 +8,6 @@ from __future__ import annotations
 from datetime import timedelta
 
 from ccf_operator.api.node_status import AbsenceCause, NodeAbsence, NodeRecord, UnresponsiveCause
-from ccf_operator.api.service_status import Verdict
 from ccf_operator.ccf.node_responses import Ack
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.durability import is_sync_stuck
@@ -26,7 +25,8 @@ def updated_absence(context: ReadOnlyContext, observed: ServiceView, record: Nod
         return before or NodeAbsence(cause=AbsenceCause.TERMINATING, since=context.now)
     if observed.primary is None:
         # An election does not restart the wait. A longer outage does, because no node can take part during it.
-        return before if context.status.quorum.verdict in (Verdict.HEALTHY, Verdict.DEGRADED) else None
+        outage = context.now - (context.status.quorum.unseen_since or context.now)
+        return before if outage < FAILED_AFTER else None
     if record.node_id not in observed.trusted:
         return before
     cause = _cause(context, observed, record)

@@ -8,9 +8,11 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 from enum import Enum, auto
 
-from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.node_status import NodeRecord, UnhealthyReason
+from ccf_operator.api.service_status import Verdict
 from ccf_operator.ccf.states import MembershipState
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.nodes.unresponsive import is_unresponsive
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.quorum.unheard_by_primary import UNHEARD_MS, replies_to_primary
 
@@ -70,6 +72,16 @@ def is_behind(context: ReadOnlyContext, observed: ServiceView, node: str | None)
     return mark.service == context.status.service.public_key and ack.seqno < mark.tx_id.seqno
 
 
+def adds_fault_tolerance(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> bool:
+    """Return whether a node works and keeps up. A short doubt is tolerated, so that the result does not flap."""
+    verdict = judge_node(observed, record, context.now)
+    if verdict is NodeVerdict.UNKNOWN:
+        return context.status.quorum.verdict is Verdict.HEALTHY and not is_unresponsive(record, context.now)
+    found = record.unhealthy
+    lags = found is not None and found.reason is UnhealthyReason.LAGGING and context.now - found.since >= FAILED_AFTER
+    return verdict is NodeVerdict.WORKING and not lags
+
+
 def has_all_nodes(context: ReadOnlyContext) -> bool:
     """Return whether no node is missing or has failed, so that a joiner would be an extra node."""
     present = [record for record in context.status.joined_nodes() if not has_failed(record, context.now)]
@@ -77,8 +89,9 @@ def has_all_nodes(context: ReadOnlyContext) -> bool:
 
 
 def has_reliable_quorum(context: ReadOnlyContext, observed: ServiceView) -> bool:
-    """Return whether every configuration has a majority of own nodes that work, are up to date and keep running."""
+    """Return whether every configuration has a majority of nodes that work, are up to date and keep running."""
     reliable = {record.node_id for record in context.status.service_nodes() if _is_reliable(context, observed, record)}
+    reliable.update(node for node in observed.foreign_followers if not is_behind(context, observed, node))
     return observed.primary is not None and observed.is_quorum(reliable)
 
 

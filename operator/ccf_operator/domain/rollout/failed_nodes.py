@@ -10,12 +10,12 @@ from datetime import timedelta
 
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.membership.joiner_planning import service_joiners
+from ccf_operator.domain.membership.joiner_planning import accepts_pods, service_joiners
+from ccf_operator.domain.membership.known_to_primary import is_response_pending
 from ccf_operator.domain.membership.scaling import coming_joiners
 from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.quorum.node_verdict import NodeVerdict, has_failed, has_reliable_quorum, is_working, judge_node
 from ccf_operator.domain.quorum.service import ServiceView
-from ccf_operator.domain.rollout.drained_machines import drained_machine
 from ccf_operator.domain.rollout.revisions import ReplacementCause, replacement_cause
 from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long
 
@@ -32,8 +32,10 @@ _CAUSES = {
 
 def is_due(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> bool:
     """Return whether a node does not work, and has a cause to be replaced in that state."""
-    causes = _CAUSES.get(judge_node(observed, record, context.now), ())
-    return replacement_cause(context, observed, record) in causes
+    verdict = judge_node(observed, record, context.now)
+    if verdict is NodeVerdict.UNKNOWN and is_response_pending(context.observation.answers.get(record.name)):
+        return False
+    return replacement_cause(context, observed, record) in _CAUSES.get(verdict, ())
 
 
 def may_begin_replacement(context: ReadOnlyContext, observed: ServiceView) -> bool:
@@ -59,7 +61,9 @@ def must_leave_first(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 def would_free_room(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Return whether another node could run on a node's Kubernetes node after the node has terminated."""
-    return is_reported_running(context, record) and drained_machine(context.observation.machines, record) is None
+    if record.machine is None or not is_reported_running(context, record):
+        return False
+    return accepts_pods(context.observation, record.machine.name)
 
 
 def joiner_without_room(context: ReadOnlyContext) -> NodeRecord | None:

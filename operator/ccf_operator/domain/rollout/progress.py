@@ -6,7 +6,7 @@ The status keeps only what the nodes cannot report, which is the previous revisi
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Sequence, Set
 from dataclasses import dataclass, field, replace
 
 from ccf_operator.api.event_reasons import EventReason
@@ -132,22 +132,28 @@ def _plan_for_working_nodes(
         if not old or _describe_failed_rollback(context) is not None:
             return RolloutPlan(0, _ids(new), in_progress=True)
     unhealthy = frozenset(record.name for record in old if is_unhealthy_for_long(context, record))
-    unprotected = [record for record in context.status.joined_nodes() if runs_in_pending_pod(context, record)]
-    ids = _ids([*old, *unprotected])
+    ids = _ids([*old, *_in_pending_pods(context)])
     outgoing = outgoing_nodes(context, observed, old)
     may_begin = not context.spec.rollout.paused and _blocker(context, observed) is None
     surge = int(may_begin or _has_surge_node(context, observed))
     if context.spec.rollout.paused:
         return RolloutPlan(surge, ids, in_progress=True, unhealthy=unhealthy, outgoing=outgoing)
     unverified = _ids(unverified_new_nodes(context))
-    caught_up = _ids([r for r in context.status.live_nodes() if not _is_catching_up(context, r)])
-    joined = frozenset(caught_up).difference(unverified)
+    joined = _caught_up(context).difference(unverified)
     best = best_to_replace(context, trusted, outgoing)
     leaving = old if best == outgoing.candidates else [record for record in old if record.name in best]
     if (pending := pending_surge_node(context, trusted, old)) is not None:
         leaving = [record for record in leaving if is_expendable(context, record)]
     replacement = Replacement(_ids(leaving), joined, _joins_through(context.status.nodes))
     return RolloutPlan(surge, (*unverified, *ids), True, replacement, unhealthy, outgoing, None if leaving else pending)
+
+
+def _caught_up(context: ReadOnlyContext) -> frozenset[str]:
+    return frozenset(_ids([record for record in context.status.live_nodes() if not _is_catching_up(context, record)]))
+
+
+def _in_pending_pods(context: ReadOnlyContext) -> list[NodeRecord]:
+    return [record for record in context.status.joined_nodes() if runs_in_pending_pod(context, record)]
 
 
 def _describe_failed_rollback(context: ReadOnlyContext) -> str | None:
@@ -214,7 +220,9 @@ def _with_next_step(context: ReadOnlyContext, observed: ServiceView, changes: Me
     `spec.nodes`, is trusted only when it can safely replace an old node.
     """
     own = observed.trusted.difference(unrecorded_nodes(context, observed).foreign)
-    missing = max(0, context.spec.nodes - len(own) + len(changes.ended))
+    # A service does not grow while it has a failed node, because its quorum could then depend on a joiner.
+    size = context.spec.nodes if changes.replacement.failed is None else min(context.spec.nodes, len(own))
+    missing = max(0, size - len(own) + len(changes.ended))
     needed = changes.trust[:missing]
     now = current_membership(context, observed)
     if needed or changes.ended or changes.too_many or now is None:
@@ -422,16 +430,23 @@ def _blocker(context: ReadOnlyContext, observed: ServiceView) -> tuple[RolloutPh
         return RolloutPhase.CATCHING_UP, f"The rollout is waiting for {', '.join(behind)} to catch up with the primary."
     if unverified := unverified_new_nodes(context):
         return RolloutPhase.WAITING, describe_unverified(unverified)
+    if ending := _awaited_terminations(context, trusted):
+        return RolloutPhase.STOPPING_NODE, f"The operator is stopping {', '.join(ending)}."
+    return _blocker_of_new_nodes(context, trusted)
+
+
+def _awaited_terminations(context: ReadOnlyContext, trusted: Set[str]) -> list[str]:
+    """Return the nodes that have left the service, except for those whose termination may never be reported."""
     leaving = [r for r in context.status.live_nodes() if r.joined_at is not None and r.node_id not in trusted]
-    # The service no longer needs these nodes, so do not wait for one whose termination will never be reported.
-    ending = [
+    return [
         record.name
         for record in leaving
         if unreported_end(record, context.answers(record), context.pod(record)) is None
         if not (context.status.is_removed(record) and has_failed(record, context.now))
     ]
-    if ending:
-        return RolloutPhase.STOPPING_NODE, f"The operator is stopping {', '.join(ending)}."
+
+
+def _blocker_of_new_nodes(context: ReadOnlyContext, trusted: Set[str]) -> tuple[RolloutPhase, str] | None:
     if (refused := joiner_refusal(context)) is not None:
         return RolloutPhase.WAITING, _describe_refusal(context, refused)
     if is_awaited(context):

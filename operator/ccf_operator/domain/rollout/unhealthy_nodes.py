@@ -7,7 +7,6 @@ from datetime import datetime, timedelta
 from enum import Enum, auto
 
 from ccf_operator.api.node_status import NodeRecord, Unhealthy, UnhealthyReason
-from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import ReadOnlyContext
@@ -126,16 +125,8 @@ def is_absent_for_long(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 
 def is_recent_replacement(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Return whether a node may have replaced an unhealthy or failed one within `REPLACE_AGAIN_AFTER`."""
-    last = context.status.rollout
-    if last is None or not last.unhealthy_nodes or record.name in last.unhealthy_nodes:
-        return False
-    if record.planned_at < last.started_at or context.now - record.planned_at >= REPLACE_AGAIN_AFTER:
-        return False
-    if last.phase is not RolloutPhase.COMPLETE:
-        return True
-    was_recovered_since = (context.status.service.opened_at or last.started_at) > last.started_at
-    return not was_recovered_since and record.planned_at - last.started_at < REPLACE_AGAIN_AFTER
+    """Return whether a node has replaced an unhealthy or absent one within `REPLACE_AGAIN_AFTER`."""
+    return bool(record.replaces_unhealthy) and context.now - record.planned_at < REPLACE_AGAIN_AFTER
 
 
 def _with_wrong_clocks(context: ReadOnlyContext) -> list[NodeRecord]:

@@ -158,8 +158,7 @@ def _open_service(context: ReadOnlyContext, records: list[NodeRecord]) -> Servic
     All responding nodes must report the same service, and it must be open with a quorum. Every node pod must have a
     record in `records`. Every pod of a recovery attempt must respond, because it could otherwise run another service.
     """
-    responses = {record.name: context.answers(record) for record in records}
-    keys = {answers.network.service_key for answers in responses.values() if answers is not None and answers.network}
+    keys = _reported_services(context, records)
     own = sum(p.owner_uid == context.uid and _can_run_ccf(p) for p in context.observation.pods.values())
     unlabelled = own - len(records)
     if len(keys) != 1 or unlabelled:
@@ -167,6 +166,18 @@ def _open_service(context: ReadOnlyContext, records: list[NodeRecord]) -> Servic
     observed = view_service(context, next(iter(keys)), records)
     candidates = (r for r in records if context.observation.pods[r.name].labels.get(ROLE) != Role.NODE.value)
     return observed if observed.is_open() and all(record.name in observed.answers for record in candidates) else None
+
+
+def _reported_services(context: ReadOnlyContext, records: list[NodeRecord]) -> set[str]:
+    """Return the service keys that the nodes report. A deleted, removable node without a primary does not count."""
+    responses = {record.name: answers for record in records if (answers := context.answers(record)) is not None}
+    removable = {node for answers in responses.values() for node in answers.removable}
+    keys = set()
+    for name, answers in responses.items():
+        is_removed = answers.node_id in removable and context.observation.pods[name].deleting
+        if answers.network is not None and not (is_removed and answers.network.primary_id is None):
+            keys.add(answers.network.service_key)
+    return keys
 
 
 def _own_claims(context: ReadOnlyContext, records: list[NodeRecord]) -> list[ClaimView]:

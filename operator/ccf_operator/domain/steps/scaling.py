@@ -8,7 +8,7 @@ from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import DeleteRetiredNode
-from ccf_operator.domain.membership.joiner_planning import WantedJoiners
+from ccf_operator.domain.membership.joiner_planning import WantedJoiners, service_joiners
 from ccf_operator.domain.membership.scaling import (
     MembershipChanges,
     coming_joiners,
@@ -42,6 +42,9 @@ def scale_and_replace_nodes(draft: Draft, service: ServiceView) -> MembershipCha
     """Run as many nodes as the spec and the rollout need, and return the changes that the members should vote on."""
     plan = _update_rollout(draft, service)
     changes = add_replacement(draft, service, ensure_nodes(draft, service, plan), plan)
+    if plan.unhealthy:
+        for joiner in coming_joiners(service_joiners(draft.status), service.trusted):
+            joiner.replaces_unhealthy = True
     draft.status.rollout = rollout_with_progress(draft, service, changes, plan)
     return changes
 

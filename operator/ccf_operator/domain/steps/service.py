@@ -61,7 +61,8 @@ def update_quorum_records(draft: Draft, service: ServiceView, loss: QuorumLoss) 
     """Record the absent nodes, the quorum verdict that counts them, and the high-water mark."""
     status = draft.status
     for record in status.live_nodes():
-        if record.attempt is None and status.service.opened_at is not None:
+        is_recovering = status.attempt is not None and record.attempt == status.attempt.number
+        if status.service.opened_at is not None and not is_recovering:
             record.absence = updated_absence(draft, service, record)
     if status.service.public_key is not None and (status.attempt is None or status.attempt.winner is None):
         quorum = judge_quorum(draft, service, loss)

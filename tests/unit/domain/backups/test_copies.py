@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from ccf_operator.api.backup import BackupCondition, CCFBackupStatus
-from ccf_operator.api.node_status import Ended, TerminationEvidence
+from ccf_operator.api.node_status import Ended, NodeAbsence, TerminationEvidence
 from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.status import Phase
 from ccf_operator.api.volume_status import LedgerCheck
@@ -189,6 +189,13 @@ def test_copy_survives_the_termination_of_its_node_but_fails_with_its_host(
     status.nodes[1].ended = Ended(evidence=evidence, at=START)
     plan = decide(CCFBackupStatus(attempts=1, node="n1"), backup_pod(), network=status)
     assert plan.status.failures == len(plan.delete) == failures
+
+
+def test_copy_fails_once_its_node_has_failed() -> None:
+    status = network()
+    status.nodes[1].absence = NodeAbsence(cause="DiskHung", since=START)
+    begun = CCFBackupStatus(attempts=1, node="n1")
+    assert [decide(begun, backup_pod(), now=now, network=status).status.failures for now in (10, 60)] == [0, 1]
 
 
 def test_a_backup_that_is_refused_for_its_branch_is_not_retried() -> None:

@@ -150,12 +150,14 @@ def test_no_replacement_is_advised_if_neither_backup_acknowledges_entries():
     assert "ccf replace" not in summary_after(60, with_consensus(with_ack_age(0), acks=acks)).next_step
 
 
-def test_no_replacement_is_advised_while_the_quorum_needs_a_foreign_node():
-    """The replies of a foreign node can be rejections too."""
+def test_replacement_but_no_deletion_is_advised_while_the_quorum_needs_a_foreign_node():
+    """The replies of a foreign node can be rejections too. A replacement stops no node until it has committed."""
     responses = with_ack_age(0)
     del responses["b"]
     responses["a"] = replace(responses["a"], nodes=(NodeRow(node_id("b"), "Trusted", False, {"client": "manual:443"}),))
-    assert "ccf replace" not in summary_after(60, responses, nodes=(NODES[0], NODES[2])).next_step
+    next_step = summary_after(60, responses, nodes=(NODES[0], NODES[2])).next_step
+    assert "ccf replace" in next_step
+    assert "delete pod" not in next_step
 
 
 @pytest.mark.parametrize(("pending", "is_advised"), [([], True), ([config(*"abc", seqno=19)], False)])

@@ -139,11 +139,13 @@ def _check_hosts(history: HangHistory, advice: str) -> bool:
 
 
 def _restart_hosts(history: HangHistory, advice: str) -> bool:
-    """Restart the named hosts on which a pod stays Terminating. Their disks still hang afterwards."""
+    """Restart the named hosts on which a pod stays Terminating. Their disks still hang, so it is tried once."""
     if not re.search(r"[Rr]estart .*Kubernetes node", advice):
         return False
     stuck = {pod.machine for pod in history.cluster.pods.values() if pod.deleting and not pod.terminal}
     hosts = [host.name for host in _named_hosts(history, advice) if host.name in stuck and host.works]
+    hosts = [host for host in hosts if host not in history.restarted_hosts]
+    history.restarted_hosts.update(hosts)
     for host in hosts:
         history.invariants.record_fault()
         history.cluster.power_off(host, unsynced=UNSYNCED)

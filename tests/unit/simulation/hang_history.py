@@ -51,6 +51,7 @@ class HangHistory(ScrubbedHistory):
         self.counts = Counter[str]()
         self.invariants = HangInvariants()
         self.trace: list[str] = []
+        self.restarted_hosts: set[str] = set()
         self.got_hosts: set[str] = set()
         """The unschedulable pods for which the administrator has added hosts."""
 

@@ -117,6 +117,13 @@ class HangInvariants(Invariants):
 
     # Removal is not termination
 
+    def rule_22_the_operator_takes_no_majority_away(self, history) -> None:
+        """If only removed nodes are alive, the configuration that they know is no longer active."""
+        key = history.status.service.public_key
+        alive = {node.node_id for node in history.ccf.processes.values() if node.alive and service_of(node.log) == key}
+        if alive - self._removed:
+            super().rule_22_the_operator_takes_no_majority_away(history)
+
     def _record_removals(self, history) -> None:
         leader = history.leader()
         if leader is None or status_of(leader.log) != OPEN:

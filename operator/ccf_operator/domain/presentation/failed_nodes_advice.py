@@ -62,10 +62,8 @@ def diagnose(context: ReadOnlyContext, record: NodeRecord, cause: AbsenceCause) 
     kubectl = commands_for(context).kubectl
     match cause:
         case AbsenceCause.HUNG:
-            sync = context.observation.syncs.get(record.name)
-            disk_works = sync is not None and not sync.is_overdue and sync.problem is None
-            what = "its process" if disk_works else "its process or its disk"
-            text = f"Node {record.name} accepts connections but does not reply, so {what} probably hangs."
+            # A sync that succeeds does not clear the disk, because a frozen file system has nothing to sync.
+            text = f"Node {record.name} accepts connections but does not reply, so its process or disk probably hangs."
             return [Step(f"{text} To read its log, run:", kubectl("logs", record.name, "-c", "ccf", "--tail=50"))]
         case AbsenceCause.DISK_HUNG:
             text = f"The disk of node {record.name} hangs: a sync of its ledger does not finish."
@@ -151,4 +149,6 @@ def describe_removed_nodes(context: ReadOnlyContext) -> str:
     """Describe the removed nodes that have not terminated. The result is empty if there are none."""
     status = context.status
     names = [record.name for record in status.nodes if status.is_removed(record) and has_failed(record, context.now)]
-    return f"The removed {listed('node', names)} may still be running." if names else ""
+    if not names:
+        return ""
+    return f"The removed {listed('node', names)} may still be running, because a disk or a kubelet does not respond."

@@ -188,8 +188,7 @@ def no_reply(cause=UnresponsiveCause.NO_REPLY):
 @pytest.mark.parametrize(
     ("node", "observed", "expected"),
     [
-        pytest.param(no_reply(), {"syncs": {"c": SyncReport(1)}}, "its process probably hangs", id="process"),
-        pytest.param(no_reply(), {}, "its process or its disk", id="no sync container"),
+        pytest.param(no_reply(), {"syncs": {"c": SyncReport(1)}}, "its process or disk", id="process or frozen disk"),
         pytest.param(no_reply(), {"syncs": {"c": SyncReport(50)}}, "describe pvc", id="disk"),
         pytest.param(
             no_reply(UnresponsiveCause.TIMED_OUT),

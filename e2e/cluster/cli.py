@@ -147,6 +147,13 @@ def _volume(parsed: argparse.Namespace) -> None:
         case "resize":
             volumes.resize(api, parsed.namespace, parsed.claim, parsed.size)
             say(f"{parsed.claim} has {parsed.size}")
+        case "freeze":
+            with lifecycle.one_at_a_time():
+                volumes.freeze(api, parsed.namespace, parsed.claim)
+            say(f"writes to {parsed.claim} are blocked")
+        case "thaw":
+            volumes.thaw(api, parsed.namespace, parsed.claim)
+            say(f"{parsed.claim} accepts writes")
         case "fill":
             volumes.fill(api, parsed.namespace, parsed.claim)
             say(f"{parsed.claim} is full")
@@ -220,7 +227,7 @@ def _parser() -> argparse.ArgumentParser:
     process.add_argument("--signal", default="KILL")
     _add_namespace(process)
 
-    _add_volume(commands.add_parser("volume", help="find, free, wipe or damage volumes"))
+    _add_volume(commands.add_parser("volume", help="find, free, freeze, wipe or damage volumes"))
     return parser
 
 
@@ -251,6 +258,8 @@ def _add_volume(parser: argparse.ArgumentParser) -> None:
     small.add_argument("--size", required=True, metavar="SIZE", help="e.g. 4m")
     for action, help_text in (
         ("resize", "give a small volume another size"),
+        ("freeze", "block all writes to an ext4 volume"),
+        ("thaw", "let the writes to a frozen volume continue"),
         ("fill", "leave no byte free on a small volume"),
         ("drain", "release the space that `fill` used"),
         ("path", "print the host directory of a PVC"),

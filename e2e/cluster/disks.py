@@ -4,27 +4,32 @@ All Kubernetes nodes share one kernel, so killing their processes leaves the pag
 down without flushing its journal discards everything that has not reached the device, as a power cut does.
 
 A disk is mounted only in the mount namespace of its Kubernetes node. The kernel therefore unmounts it and frees its
-loop device when the last process of that node exits.
+loop device when the last process of that node exits. A frozen file system stays until it is thawed.
 """
 
 from __future__ import annotations
 
+import errno
 import fcntl
 import os
 import struct
-from collections.abc import Sequence
-from contextlib import suppress
+import subprocess
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
 from e2e.cluster.api import wait_until
 from e2e.cluster.commands import attempt, run
 from e2e.cluster.layout import VOLUME_OWNER
+from e2e.cluster.say import ClusterError
 
 _SIZE = "20G"
 """The image is a sparse file, so it occupies only what was written."""
 _EXT4_IOC_SHUTDOWN = 0x8004587D
 _EXT4_GOING_FLAGS_NOLOGFLUSH = 2
+_FIFREEZE = 0xC0045877
+_FITHAW = 0xC0045878
 
 
 @dataclass(frozen=True)
@@ -55,13 +60,27 @@ class Disk:
 
     def cut_power(self, process: int) -> None:
         """Discard all unsynced writes, and fail every later one. Does nothing if the disk is not mounted."""
+        if self._is_mounted(process):
+            self.thaw(process)
+            self._ioctl(process, _EXT4_IOC_SHUTDOWN, _EXT4_GOING_FLAGS_NOLOGFLUSH)
+
+    def freeze(self, process: int) -> None:
+        """Sync the disk, and block every later write until `thaw`. A blocked writer cannot be killed."""
         if not self._is_mounted(process):
-            return
-        root = os.open(self.root(process), os.O_RDONLY)
-        try:
-            fcntl.ioctl(root, _EXT4_IOC_SHUTDOWN, struct.pack("I", _EXT4_GOING_FLAGS_NOLOGFLUSH))
-        finally:
-            os.close(root)
+            raise ClusterError(f"{self.image} is not mounted")
+        self._ioctl(process, _FIFREEZE, already_done=errno.EBUSY)
+
+    def thaw(self, process: int) -> None:
+        """Let the blocked writes continue. Does nothing if the disk is not frozen or not mounted."""
+        if self._is_mounted(process):
+            self._ioctl(process, _FITHAW, already_done=errno.EINVAL)
+
+    def thaw_orphaned(self) -> None:
+        """Thaw a disk without a process in its mount namespace. A second mount reaches the same file system."""
+        if self.image.resolve() in _loop_devices():
+            with mount_namespace() as process:
+                self.mount(process)
+                self.thaw(process)
 
     def root(self, process: int) -> Path:
         """Return the path of the mounted file system for processes outside the mount namespace."""
@@ -73,8 +92,29 @@ class Disk:
         return f"{os.major(number)}:{os.minor(number)}"
 
     def _is_mounted(self, process: int) -> bool:
-        """Compare the device with this image's loop device, so that no other file system is ever shut down."""
+        """Compare the device with this image's loop device, so that a fault never affects another file system."""
         return _loop_devices().get(self.image.resolve()) == self.root(process).stat().st_dev
+
+    def _ioctl(self, process: int, request: int, argument: int = 0, *, already_done: int | None = None) -> None:
+        """Send a request to the file system, and ignore the error `already_done`. Check `_is_mounted` first."""
+        root = os.open(self.root(process), os.O_RDONLY)
+        try:
+            fcntl.ioctl(root, request, struct.pack("I", argument))
+        except OSError as error:
+            if error.errno != already_done:
+                raise
+        finally:
+            os.close(root)
+
+
+@contextmanager
+def mount_namespace() -> Iterator[int]:
+    """Create a private mount namespace for the block, and yield the ID of the only process in it."""
+    command = ["unshare", "--mount", "--propagation", "private", "sh", "-c", "echo ready; exec cat"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+        if process.stdout is None or not process.stdout.readline():
+            raise ClusterError("unshare could not create a mount namespace")
+        yield process.pid
 
 
 def wait_until_detached(disks: Sequence[Disk]) -> None:

@@ -186,6 +186,7 @@ def _repair(binaries: Path) -> None:
         if not machine.is_running(one):
             say(f"starting {one.name}")
             _power_on(one, binaries)
+        machine.thaw_disks(one)
     _wait_until_ready(api)
 
 

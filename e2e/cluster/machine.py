@@ -99,8 +99,11 @@ def power_off(*machines: Machine) -> None:
     if network.exists():
         network.disconnect(machines)
     for machine in machines:
-        if (process := containerd(machine).pid) is not None:
-            for disk in _created_disks(machine):
+        process = containerd(machine).pid
+        for disk in _created_disks(machine):
+            if process is None:
+                disk.thaw_orphaned()
+            else:
                 disk.cut_power(process)
     for machine in machines:
         _kill_processes(machine)
@@ -131,13 +134,25 @@ def disks(machine: Machine) -> list[Disk]:
 
 def mount_disks(machine: Machine, bytes_per_second: int | None = None) -> None:
     """Mount the disks that were created. The node's containerd must be running."""
-    process = containerd(machine).pid
-    if process is None:
-        raise ClusterError(f"{machine.name} is not running")
+    process = running_process(machine)
     for disk in _created_disks(machine):
         disk.mount(process)
         if bytes_per_second is not None:
             disk_limits.limit(machine.cgroup, disk.device(), bytes_per_second)
+
+
+def thaw_disks(machine: Machine) -> None:
+    """Thaw all disks. The node's containerd must be running."""
+    for disk in _created_disks(machine):
+        disk.thaw(running_process(machine))
+
+
+def running_process(machine: Machine) -> int:
+    """Return the ID of a process in the node's mount namespace. Raises ClusterError if the node is not running."""
+    process = containerd(machine).pid
+    if process is None:
+        raise ClusterError(f"{machine.name} is not running")
+    return process
 
 
 def trim(machine: Machine, mount_point: Path) -> None:

@@ -1,4 +1,4 @@
-"""Finds, recycles, wipes and damages the local volumes of the Kubernetes nodes."""
+"""Finds, recycles, freezes, wipes and damages the local volumes of the Kubernetes nodes."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from pathlib import Path
 from e2e.cluster import machine, objects
 from e2e.cluster.api import Api, Object
 from e2e.cluster.commands import run
+from e2e.cluster.disks import Disk
 from e2e.cluster.layout import EXT4_STORAGE_CLASS, SMALL_STORAGE_CLASS, SMALL_VOLUMES_PER_MACHINE, Machine, machines
 from e2e.cluster.say import ClusterError
 
@@ -36,8 +37,9 @@ def recycle(api: Api) -> list[str]:
 
 
 def _erase(volume: Object) -> None:
+    _thaw(volume)
     _empty(_directory(volume))
-    if volume["spec"].get("storageClassName") == EXT4_STORAGE_CLASS:
+    if _is_ext4(volume):
         run(["sync", "--file-system", _directory(volume)])  # Otherwise, a power cut would restore the files.
         machine.trim(_machine_of(volume), Path(volume["spec"]["local"]["path"]))
 
@@ -98,6 +100,32 @@ def offer_ext4(api: Api) -> None:
         for disk in machine.disks(one):
             name = f"{one.name}-ext4-{disk.mount_point.name}"
             api.ensure(_VOLUMES, objects.persistent_volume(name, one, disk.mount_point, EXT4_STORAGE_CLASS))
+
+
+def freeze(api: Api, namespace: str, claim: str) -> None:
+    """Block all writes to a bound ext4 volume."""
+    volume = _volume_of(api, namespace, claim)
+    if not _is_ext4(volume):
+        raise ClusterError(f"{claim} cannot be frozen, because its StorageClass is not {EXT4_STORAGE_CLASS}")
+    _disk_of(volume).freeze(machine.running_process(_machine_of(volume)))
+
+
+def thaw(api: Api, namespace: str, claim: str) -> None:
+    """Undo `freeze`. Does nothing if the volume is not frozen."""
+    _thaw(_volume_of(api, namespace, claim))
+
+
+def _thaw(volume: Object) -> None:
+    if _is_ext4(volume) and _is_reachable(volume):
+        _disk_of(volume).thaw(machine.running_process(_machine_of(volume)))
+
+
+def _is_ext4(volume: Object) -> bool:
+    return bool(volume["spec"].get("storageClassName") == EXT4_STORAGE_CLASS)
+
+
+def _disk_of(volume: Object) -> Disk:
+    return Disk(Path(volume["spec"]["local"]["path"]))
 
 
 def resize(api: Api, namespace: str, claim: str, size: str) -> None:

@@ -1,34 +1,32 @@
-"""Power cuts and speed limits on real loop devices. `make demo-vm` also runs these tests on cgroup v2."""
+"""Power cuts, freezes and speed limits on real loop devices. `make demo-vm` also runs these tests on cgroup v2."""
 
 from __future__ import annotations
 
+import fcntl
 import os
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
 
 from e2e.cluster import cgroups, debian, disk_limits
-from e2e.cluster.disks import Disk, wait_until_detached
+from e2e.cluster.api import wait_until
+from e2e.cluster.disks import Disk, mount_namespace, wait_until_detached
+from e2e.cluster.say import ClusterError
 
 
 @contextmanager
 def mounted(disk: Disk) -> Iterator[int]:
     """Mount the disk in a new mount namespace, and yield the ID of the only process in it."""
-    command = ["unshare", "--mount", "--propagation", "private", "sh", "-c", "echo ready; exec cat"]
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
-        process.stdout.readline()
-        disk.mount(process.pid)
-        yield process.pid
+    with mount_namespace() as process:
+        disk.mount(process)
+        yield process
     wait_until_detached([disk])
 
 
-def test_power_cut_loses_unsynced_writes_and_keeps_synced_and_synchronous_ones(tmp_path: Path) -> None:
-    debian.ensure_packages()
-    disk = Disk(tmp_path / "01")
-    disk.create()
+def test_power_cut_loses_unsynced_writes_and_keeps_synced_and_synchronous_ones(disk: Disk) -> None:
     with mounted(disk) as process:
         root = disk.root(process)
         (root / "synchronous").mkdir()
@@ -47,6 +45,47 @@ def test_power_cut_loses_unsynced_writes_and_keeps_synced_and_synchronous_ones(t
         assert (root / "ledger").read_bytes().rstrip(b"\0") == b"synced"
         assert (root / "synchronous" / "ledger").read_text() == "written"
         assert not (root / "unsynced").exists() or (root / "unsynced").read_text() == ""
+
+
+@pytest.fixture
+def disk(tmp_path: Path) -> Iterator[Disk]:
+    debian.ensure_packages()
+    disk = Disk(tmp_path / "01")
+    disk.create()
+    yield disk
+    disk.thaw_orphaned()
+
+
+@pytest.mark.parametrize("release", [Disk.thaw, Disk.cut_power])
+def test_frozen_disk_blocks_a_writer_until_it_is_released(disk: Disk, release: Callable[[Disk, int], None]) -> None:
+    with mounted(disk) as process:
+        ledger = disk.root(process) / "ledger"
+        disk.freeze(process)
+        disk.freeze(process)
+        writer = subprocess.Popen(["touch", ledger])
+        wait_until(lambda: "disk sleep" in Path(f"/proc/{writer.pid}/status").read_text(), "a blocked write", 30)
+        assert not ledger.exists()
+
+        release(disk, process)
+        writer.wait(30)
+
+
+def test_frozen_disk_is_released_after_its_mount_namespace_is_gone(disk: Disk) -> None:
+    with mount_namespace() as process:
+        disk.mount(process)
+        disk.freeze(process)
+    assert disk.device()
+
+    disk.thaw_orphaned()
+    wait_until_detached([disk])
+
+
+def test_faults_of_an_unmounted_disk_never_reach_the_host(disk: Disk, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(fcntl, "ioctl", lambda *_: pytest.fail("the host's file system got a request"))
+    with pytest.raises(ClusterError):
+        disk.freeze(os.getpid())
+    disk.thaw(os.getpid())
+    disk.cut_power(os.getpid())
 
 
 @pytest.fixture

@@ -53,6 +53,12 @@ class Faults(Protocol):
     def thaw(self, kubectl: Kubectl, pod: str) -> None:
         """Resume a frozen process."""
 
+    def freeze_disk(self, kubectl: Kubectl, claim: str) -> None:
+        """Block all writes to one of the `ext4_volumes`. A process that writes to it hangs and cannot be killed."""
+
+    def thaw_disk(self, kubectl: Kubectl, claim: str) -> None:
+        """Let the writes to a frozen volume continue."""
+
     def partition(self, kubectl: Kubectl, pods: Sequence[str], others: Sequence[str]) -> None:
         """Drop all packets between `pods` and `others`."""
 
@@ -135,6 +141,8 @@ class LocalCluster(SharedClusterGuard):
 
     _frozen: dict[str, tuple[Kubectl, str]] = field(default_factory=dict)
     """The namespace's kubectl and the frozen container, by pod name."""
+    _frozen_disks: set[tuple[Kubectl, str]] = field(default_factory=set)
+    """The namespace's kubectl and the PVC of each frozen volume."""
     _partitioned: set[str] = field(default_factory=set)
     """The namespaces that have a partition."""
     _cut: bool = False
@@ -151,6 +159,14 @@ class LocalCluster(SharedClusterGuard):
     def thaw(self, kubectl: Kubectl, pod: str) -> None:
         _, container = self._frozen.pop(pod)
         _cluster("process", "kill", pod, "--namespace", kubectl.namespace, "--container", container, "--signal", "CONT")
+
+    def freeze_disk(self, kubectl: Kubectl, claim: str) -> None:
+        self._frozen_disks.add((kubectl, claim))
+        _cluster("volume", "freeze", claim, "--namespace", kubectl.namespace)
+
+    def thaw_disk(self, kubectl: Kubectl, claim: str) -> None:
+        self._frozen_disks.discard((kubectl, claim))
+        _cluster("volume", "thaw", claim, "--namespace", kubectl.namespace)
 
     def partition(self, kubectl: Kubectl, pods: Sequence[str], others: Sequence[str]) -> None:
         self._partitioned.add(kubectl.namespace)
@@ -248,6 +264,9 @@ class LocalCluster(SharedClusterGuard):
         self._damage(kubectl, claim, pattern, "--remove")
 
     def heal(self) -> None:
+        for kubectl, claim in list(self._frozen_disks):
+            with suppress(RuntimeError):  # Its PVC is gone, so `recycle_volumes` thaws it.
+                self.thaw_disk(kubectl, claim)
         for machine in sorted(self._off):
             self.power_on(machine)
         self.heal_partitions()
@@ -286,6 +305,12 @@ class ExistingCluster(SharedClusterGuard):
 
     def thaw(self, kubectl: Kubectl, pod: str) -> None:
         pytest.skip("processes cannot be stopped from outside on this cluster")
+
+    def freeze_disk(self, kubectl: Kubectl, claim: str) -> None:
+        pytest.skip("volumes cannot be frozen on this cluster")
+
+    def thaw_disk(self, kubectl: Kubectl, claim: str) -> None:
+        pytest.skip("volumes cannot be frozen on this cluster")
 
     def partition(self, kubectl: Kubectl, pods: Sequence[str], others: Sequence[str]) -> None:
         pytest.skip("the network between pods cannot be cut on this cluster")

@@ -196,6 +196,16 @@ class Network:
         """Kill the CCF processes of these nodes simultaneously."""
         self.setting.faults.kill_process(self.kubectl, *nodes)
 
+    def freeze(self, *nodes: str) -> None:
+        """Suspend the CCF processes of these nodes."""
+        for node in nodes:
+            self.setting.faults.freeze(self.kubectl, node)
+
+    def isolate(self, *nodes: str) -> None:
+        """Cut each of these nodes off from its current peers. Clients and the operator can still reach it."""
+        for node in nodes:
+            self.setting.faults.partition(self.kubectl, [node], [peer for peer in self.trusted() if peer != node])
+
     def lose_all_volumes_but(self, left: str) -> None:
         """Kill all nodes, and wipe all volumes except one. Stop the operator first, or it acts before the wipe."""
         self.kill(*self.trusted())
@@ -312,6 +322,11 @@ class Network:
             return next((str(r["name"]) for r in self.records() if primary and r.get("nodeId") == primary), None)
 
         return eventually("the primary is known", leading, within=30)
+
+    def backups(self) -> list[str]:
+        """Return the trusted nodes other than the primary."""
+        primary = self.primary()
+        return [node for node in self.trusted() if node != primary]
 
     def open(self, *, within: float = 120) -> Network:
         """Create the network, open it as its members, install the journal, and wait until it serves on every node."""

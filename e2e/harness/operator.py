@@ -52,6 +52,10 @@ class Operator:
         ours = [f"{self.kubectl.namespace}/{pod}" for pod in sorted(self._pods())]
         self.faults.partition(kubectl, ours, pods)
 
+    def machines(self) -> set[str]:
+        """Return the Kubernetes nodes on which the operator runs."""
+        return {self._machine_of(pod) for pod in self._pods()}
+
     def leader(self) -> str:
         """Return the name of the pod that holds the Lease."""
         return str(self.kubectl.get("lease", f"{DEPLOYMENT}-leader")["spec"]["holderIdentity"])

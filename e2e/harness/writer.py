@@ -65,6 +65,11 @@ class Writer:
         """Return the longest gap between observed commits, in seconds. It includes the time to find another node."""
         return max(later - earlier for earlier, later in itertools.pairwise(self._committed_at))
 
+    def resumed_at(self) -> float:
+        """Return the `time.monotonic()` of the commit that ended the longest pause."""
+        _, later = max(itertools.pairwise(self._committed_at), key=lambda pair: pair[1] - pair[0])
+        return later
+
     def __enter__(self) -> Writer:
         return self.start()
 

@@ -55,15 +55,8 @@ def test_operator_member_replaces_a_failed_node_and_proposes_to_open_a_recovered
     retry("the members submit shares", lambda: bank.consortium.submit_shares(interface))
     bank.wait_for_recovered()
 
-    faults = bank.setting.faults
-
-    def isolate(node: str) -> None:
-        faults.partition(bank.kubectl, [node], [other for other in bank.trusted() if other != node])
-
-    measured("lag of the primary Service after a partition", lag_after(bank, isolate))
-    faults.heal_partitions()
+    measured("lag of the primary Service after a partition", lag_after(bank, bank.isolate))
+    bank.setting.faults.heal_partitions()
     bank.wait_for("the deposed primary follows", lambda s: s["phase"] == "Running" and s["readyNodes"] == "3/3")
-    measured(
-        "lag of the primary Service after a freeze", lag_after(bank, lambda node: faults.freeze(bank.kubectl, node))
-    )
+    measured("lag of the primary Service after a freeze", lag_after(bank, bank.freeze))
     bank.check_nothing_is_missing()

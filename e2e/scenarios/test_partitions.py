@@ -22,19 +22,13 @@ def test_partition_without_quorum_is_reported_but_starts_no_recovery(network: Ne
     bank = network(spec=SHORT_LOSS_WINDOW).open_with_writer()
     before = bank.uids()
     one, two, _ = bank.trusted()
-    _isolate(bank, [one])
-    _isolate(bank, [two])
+    bank.isolate(one, two)
     suspected = bank.wait_for("the loss of quorum is suspected", lambda s: s["quorum"]["verdict"] == "Suspected")
     assert suspected["phase"] == "Degraded"
     assert len(suspected["quorum"]["evidence"]) == 3
     throughout("nothing is destroyed or recovered", lambda: _untouched(bank, before), during=OBSERVATION_SECONDS)
     bank.setting.faults.heal_partitions()
     _assert_healthy_without_recovery(bank, before)
-
-
-def _isolate(bank: Network, ones: list[str]) -> None:
-    others = [name for name in bank.trusted() if name not in ones]
-    bank.setting.faults.partition(bank.kubectl, ones, others)
 
 
 def _untouched(bank: Network, before: set[str]) -> bool:

@@ -7,6 +7,7 @@ import pytest
 from rich.cells import cell_len
 from rich.console import Group
 
+from ccf_operator.api.node_status import NodeAbsence
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.status import Condition, NetworkStatus, Phase
 from ccf_operator.api.volume_status import LedgerCheck, UnusedClaims, VolumeRecord
@@ -48,6 +49,13 @@ def test_the_phase_and_object_names_are_not_truncated(name: str) -> None:
 @pytest.mark.parametrize("name", WORLDS)
 def test_screen_of_each_phase_matches_the_golden_file(name: str, wording) -> None:
     assert shown(observe(WORLDS[name]()), 120) == wording
+
+
+def test_absent_node_is_shown_with_its_cause() -> None:
+    observed = observe(phases.running())
+    node = observed.network.status.nodes[-1]
+    node.serving, node.absence = False, NodeAbsence(cause="Disconnected", since=observed.now)
+    assert "absent: Disconnected" in shown(observed, 160)
 
 
 def test_long_names_are_shortened_consistently() -> None:

@@ -225,6 +225,8 @@ def _state(record: NodeRecord, answers: NodeAnswers | None, now: datetime) -> Te
         return Text(f"stopping: {record.stop}", style="warn")
     if answers is not None and answers.impostor:
         return Text("wrong node identity", style="bad")
+    if record.absence is not None and not record.serving and record.joined_at is not None:
+        return Text(f"absent: {record.absence.cause}", style="bad")
     if answers is not None and not answers.reached:
         return Text("unresponsive", style="warn")
     if record.serving:

@@ -194,10 +194,11 @@ def _add_hosts(history: HangHistory, advice: str) -> bool:
 
 
 def _bring_hosts_back(history: HangHistory, advice: str) -> bool:
-    if "bring back the Kubernetes node" not in advice:
+    if not re.search(r"bring back the .*Kubernetes node", advice):
         return False
     cluster = history.cluster
     needed = {cluster.claims[pod.volume].machine for pod in cluster.pods.values() if pod.machine is None}
+    needed.update(host.name for host in _named_hosts(history, history.status.message))
     hosts = [host for host in cluster.machines.values() if host.name in needed and host.exists and not host.works]
     for host in hosts:
         host.cut = False

@@ -87,7 +87,7 @@ class HangInvariants(Invariants):
         if not fenced or status.attempt is None:
             return False
         nodes = [node for node in history.ccf.processes.values() if service_of(node.log) == status.service.public_key]
-        newest = max(nodes, key=lambda node: (node.alive, last_tx_id(node.log)))
+        newest = max(nodes, key=lambda node: (node.alive and node.node_id not in self._removed, last_tx_id(node.log)))
         voters = {record.node_id for record in status.live_nodes()}
         return bool(fenced & newest.nodes()) and _is_quorum(newest, voters)
 
@@ -118,11 +118,9 @@ class HangInvariants(Invariants):
     # Removal is not termination
 
     def rule_22_the_operator_takes_no_majority_away(self, history) -> None:
-        """If only removed nodes are alive, the configuration that they know is no longer active."""
-        key = history.status.service.public_key
-        alive = {node.node_id for node in history.ccf.processes.values() if node.alive and service_of(node.log) == key}
-        if alive - self._removed:
-            super().rule_22_the_operator_takes_no_majority_away(history)
+        """The operator may stop a removable node, even if a survivor that lags still has it in its configuration."""
+        self._ended_by_operator -= self._removed
+        super().rule_22_the_operator_takes_no_majority_away(history)
 
     def _record_removals(self, history) -> None:
         leader = history.leader()

@@ -53,6 +53,7 @@ _REGRESSIONS = {
         event_sequence(("dead host", 10, 0), ("run", 0, 5), ("end hangs", 0, 4), ("run", 0, 2), ("power", 10, 0)),
         patience=2,
     ),
+    "rejecting_and_unheard_backups": Script(Setup(), event_sequence(("reject entries", 1, 0), ("drop outgoing", 1, 0))),
     "joiner_of_failed_attempt": Script(
         Setup(cloud=True, durability="Periodic", agents=False),
         event_sequence(

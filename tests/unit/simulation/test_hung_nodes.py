@@ -166,6 +166,20 @@ def test_members_replace_a_failed_node_without_an_operator_member():
     assert_replaced(history, node)
 
 
+def test_members_are_not_asked_to_trust_a_replacement_that_hangs():
+    history, node = with_fault(history=opened())
+    run_for(history, 400)
+    joiner = history.status.nodes[-1].name
+    history.process(joiner).frozen = True
+    run_for(history, 60)
+    assert f"replace bank {joiner}" in history.status.required_action.command
+    history.roll_out(replace=[joiner])
+    run_for(history, 90)
+    history.trust_and_remove()
+    run_for(history, 60)
+    assert_replaced(history, node)
+
+
 def test_node_that_returns_before_its_removal_is_proposed_is_kept():
     history, node = with_fault()
     while history.status.rollout is None:

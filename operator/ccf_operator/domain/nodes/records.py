@@ -136,14 +136,24 @@ def pod_changes(context: ReadOnlyContext) -> Iterator[Effect]:
         elif context.observation.namespace_terminating:
             continue  # Nothing can be created in a terminating namespace.
         elif not would_read_beside_writer(context, record):
-            volume = context.status.volume(record.volume)
-            if volume is not None and volume.uid is None:
-                yield CreateClaim(volume=record.volume)
-            uncreated = _lacks_a_pod(record, pod) or _lacks_its_configuration(context.observation, record, pod)
-            if uncreated and not _has_lost_its_spec(context, record):
-                yield CreateNode(node=record.name)
-            if pod is not None and staging_pods.may_remove_gate(record, pod) and context.claim(record.volume):
-                yield UngatePod(pod=pod.name, uid=pod.uid)
+            yield from _creations(context, record, pod)
+    yield from _leftover_changes(context)
+
+
+def _creations(context: ReadOnlyContext, record: NodeRecord, pod: PodView | None) -> Iterator[Effect]:
+    """Yield the effects that create a node's objects and let its pod be scheduled."""
+    volume = context.status.volume(record.volume)
+    if volume is not None and volume.uid is None:
+        yield CreateClaim(volume=record.volume)
+    uncreated = _lacks_a_pod(record, pod) or _lacks_its_configuration(context.observation, record, pod)
+    if uncreated and not _has_lost_its_spec(context, record):
+        yield CreateNode(node=record.name)
+    if pod is not None and staging_pods.may_remove_gate(record, pod) and context.claim(record.volume):
+        yield UngatePod(pod=pod.name, uid=pod.uid)
+
+
+def _leftover_changes(context: ReadOnlyContext) -> Iterator[Effect]:
+    """Yield the effects that remove the pods and ConfigMaps that no node needs."""
     for pod in _foreign_pods(context):
         if prove_pod_termination(None, pod, context.observation.machines, context.now) is not None:
             if claim_held_by(context.observation, pod) is None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from ccf_operator.api.node_status import AbsenceCause, NodeRecord
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.rollout_status import RolloutPhase
@@ -41,20 +43,26 @@ def advise_on_failed_nodes(context: ReadOnlyContext, observed: ServiceView) -> M
     failed = [record for record in trusted if has_failed(record, context.now)]
     if not failed:
         return None
+    if not has_reliable_quorum(context, observed):
+        return _advise_on_repair(context, failed)
     record = next((record for record in failed if is_due(context, observed, record)), failed[0])
     assert record.absence is not None
     cause = record.absence.cause
     diagnosis = diagnose(context, record, cause)
-    if not has_reliable_quorum(context, observed):
-        warning = Step(
-            "Do not stop any node. The operator replaces nodes only while the others form a reliable quorum."
-        )
-        return for_person(_ACTIONS.get(cause, ActionKind.FIX_NETWORK), *diagnosis, warning, targets=[record.name])
     if is_due(context, observed, record) and not context.spec.rollout.paused:
         return _advise_during_replacement(context, record).followed_by(optional(*diagnosis))
     step = _request_replacement(context, record)
     kind = _ACTIONS.get(cause, ActionKind.REPLACE_NODES)
     return for_person(kind, *diagnosis, step, targets=[record.name], command=step.command)
+
+
+def _advise_on_repair(context: ReadOnlyContext, failed: Sequence[NodeRecord]) -> Message:
+    """Diagnose every failed node. None can be replaced, but repairing any one may restore a reliable quorum."""
+    causes = [(record, record.absence.cause) for record in failed if record.absence is not None]
+    steps = dict.fromkeys(step for record, cause in causes for step in diagnose(context, record, cause))
+    warning = Step("Do not stop any node. The operator replaces nodes only while the others form a reliable quorum.")
+    kind = _ACTIONS.get(causes[0][1], ActionKind.FIX_NETWORK)
+    return for_person(kind, *steps, warning, targets=[record.name for record in failed])
 
 
 def diagnose(context: ReadOnlyContext, record: NodeRecord, cause: AbsenceCause) -> list[Step]:

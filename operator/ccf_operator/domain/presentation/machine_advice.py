@@ -90,7 +90,7 @@ def restart_machines(nodes: Sequence[NodeRecord]) -> Step:
     return Step(
         f"A process cannot exit while its disk hangs. If {pods} cannot terminate, repair the storage, and do not "
         f"force-delete any pod. As a last resort, restart {listed('Kubernetes node', machines)}. That stops all CCF "
-        "nodes there, and loses their unsynced writes."
+        "nodes there, and loses their unsynced writes. It does not help if the storage itself hangs."
     )
 
 

@@ -26,6 +26,7 @@ from ccf_operator.domain.nodes.image_probe import is_awaited
 from ccf_operator.domain.nodes.image_refusals import joiner_refusal
 from ccf_operator.domain.nodes.unexpected_answers import cannot_report_state
 from ccf_operator.domain.nodes.unreported import unreported_end
+from ccf_operator.domain.nodes.unresponsive import is_unresponsive
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.placement.departures import Outgoing, best_to_replace
@@ -227,10 +228,15 @@ def _with_next_step(context: ReadOnlyContext, observed: ServiceView, changes: Me
     now = current_membership(context, observed)
     if needed or changes.ended or changes.too_many or now is None:
         return replace(changes, trust=needed)
-    working = (record for record in changes.waiting if not cannot_report_state(context.status, record.name))
-    reachable = _ids(tuple(record for record in working if trust_objection(context.status, record) is None))
+    reachable = _ids([record for record in changes.waiting if _can_replace_a_node(context, record)])
     step = next_replacement(now, reachable, changes.replacement, context.spec.nodes)
     return replace(changes, trust=tuple(r for r in changes.waiting if r.node_id in step.trust), replaced=step.remove)
+
+
+def _can_replace_a_node(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
+    if cannot_report_state(context.status, joiner.name) or is_unresponsive(joiner, context.now):
+        return False
+    return trust_objection(context.status, joiner) is None
 
 
 def are_join_failures_obsolete(context: ReadOnlyContext, left: NodesLeft) -> bool:

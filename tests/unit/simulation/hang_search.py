@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import argparse
 import gc
-import time
 import traceback
-from collections import Counter
 from dataclasses import dataclass
 from random import Random
 
@@ -14,7 +12,7 @@ from unit.simulation.events import Event
 from unit.simulation.hang_administrator import finish
 from unit.simulation.hang_events import HANGS, SILENT, apply_hang_events
 from unit.simulation.hang_history import HangHistory, Setup, network
-from unit.simulation.shrinking import shrink
+from unit.simulation.seeded_search import search_seeds, shrink
 
 _THEMES = (
     tuple(HANGS),
@@ -105,22 +103,7 @@ def replay(script: Script) -> bool:
 
 
 def search(seeds: range) -> bool:
-    """Print each seed that fails, and in how many histories each thing happened. Return whether all pass."""
-    counts = Counter[str]()
-    failures = 0
-    reconciles = 0
-    for seed in seeds:
-        history, error = play(script_of(seed))
-        reconciles += history.counts.pop("reconcile", 0)
-        counts.update(history.counts.keys())
-        if error is not None:
-            failures += 1
-            print(f"seed {seed}: {error!r}", flush=True)
-    for what, count in sorted(counts.items()):
-        print(f"{count:6} {what}")
-    print(f"{reconciles} reconciles took {time.process_time():.0f} seconds of CPU time.")
-    print(f"{failures} of {len(seeds)} histories failed.")
-    return not failures
+    return search_seeds(seeds, lambda seed: play(script_of(seed)))
 
 
 def main() -> int:

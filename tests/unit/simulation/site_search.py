@@ -4,15 +4,13 @@ from __future__ import annotations
 
 import argparse
 import gc
-import time
 import traceback
-from collections import Counter
 from dataclasses import dataclass
 from functools import cache
 from random import Random
 
 from unit.simulation.events import Event, event_sequence
-from unit.simulation.shrinking import shrink
+from unit.simulation.seeded_search import search_seeds, shrink
 from unit.simulation.site_events import EAST, WEST, apply_events
 from unit.simulation.site_invariants import ApprovedFork
 from unit.simulation.two_sites import TwoSites, following
@@ -122,22 +120,7 @@ def replay(script: Script) -> bool:
 
 
 def search(seeds: range, *, is_truthful: bool) -> bool:
-    """Print each seed that fails, and in how many histories each thing happened. Return whether all pass."""
-    counts = Counter[str]()
-    failures = 0
-    reconciles = 0
-    for seed in seeds:
-        sites, error = play(script_of(seed, is_truthful=is_truthful))
-        counts.update(sites.counts.keys())
-        reconciles += sites.counts["reconcile"]
-        if error is not None:
-            failures += 1
-            print(f"seed {seed}: {error!r}", flush=True)
-    for what, count in sorted(counts.items()):
-        print(f"{count:6} {what}")
-    print(f"{reconciles} reconciles took {time.process_time():.0f} seconds of CPU time.")
-    print(f"{failures} of {len(seeds)} histories failed.")
-    return not failures
+    return search_seeds(seeds, lambda seed: play(script_of(seed, is_truthful=is_truthful)))
 
 
 def main() -> int:

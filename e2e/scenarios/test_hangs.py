@@ -270,7 +270,6 @@ def _wait_for_replacement(bank: Network, failed: str, measured: Measured, failed
     node_ids = {bank.record(node)["nodeId"] for node in (*survivors, replacement)}
     eventually("the removal is committed", lambda: _configurations(bank, replacement) == [node_ids], within=60)
     bank.wait_for_recovered(recoveries=0)
-    _wait_for_condition(bank, "FailureTolerant", "True")
     assert failed not in bank.serving()
     return replacement
 

@@ -165,6 +165,10 @@ REFUSED: dict[str, tuple[dict[str, Any], str]] = {
         minimal(recovery={"standingApproval": {"outOfService": {"rpo": "29s"}}}),
         message_of(".spec.recovery.standingApproval.outOfService"),
     ),
+    "fencing without a wait": (
+        minimal(recovery={"fenceStuckQuorumAfter": "0s"}),
+        message_of(".spec.recovery.fenceStuckQuorumAfter"),
+    ),
     "messages without pause": (minimal(consensus={"messageTimeout": "0s"}), message_of(".spec.consensus")),
     "a soft limit above CCF's hard one": (
         minimal(clientInterface={"maxOpenSessionsSoft": 2000}),

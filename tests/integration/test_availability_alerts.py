@@ -12,7 +12,7 @@ from ccf_operator.contract.layout import CCF
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation.measurements import measure
 from ccf_operator.model.names import node_name
-from integration.test_monitoring import ALERTS, BANK, DRILL, check_alerts, firing
+from integration.alert_rules import ALERTS, BANK, DRILL, check_alerts, firing
 from unit.simulation import scenarios
 from unit.simulation.cloud import production_network, replace_host
 from unit.simulation.history import History

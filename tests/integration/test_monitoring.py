@@ -30,6 +30,7 @@ from ccf_operator.domain.presentation.conditions import CONDITIONS, ConditionTyp
 from ccf_operator.domain.presentation.measurements import measure
 from ccf_operator.kube.gateway import Gateway
 from integration.agent_chart import render
+from integration.alert_rules import ALERTS, BANK, DRILL, check_alerts, firing
 from integration.conftest import CHART
 from integration.manifests import minimal
 from integration.objects import provide, until
@@ -39,10 +40,8 @@ from unit.domain.archive.given_archive import status_after
 from unit.domain.backups.given_schedule import backup, failed, hour, view
 from unit.simulation import scenarios
 
-ALERTS = CHART / "alerts.yaml"
 MINUTE = 60
 LEADS = "ccf_operator_leader"
-BANK = 'namespace="prod",network="bank"'
 CAUSES = {
     "CCFQuorumSuspected": (f'ccf_network_quorum{{{BANK},verdict="Suspected"}}', "0x9 1x89 0x30"),
     "CCFNetworkBlocked": (f'ccf_network_phase{{{BANK},phase="Blocked"}}', "0x9 1x89 0x30"),
@@ -66,7 +65,6 @@ CAUSES = {
     "CCFReconcileErrors": ('ccf_operator_reconcile_total{result="error"}', "0x9 1+1x89 90x30"),
 }
 """A series and its value in each minute, for alerts that no recovery triggers. Faults last from minute 10 to 100."""
-DRILL = "ccf-drill-0123abcd"
 METRICS_OF_KUBERNETES = {
     "container_memory_rss",
     "container_spec_memory_limit_bytes",
@@ -150,12 +148,6 @@ class Recording:
         missing = {name: ["_"] * (self.minutes - len(values)) for name, values in self._series.items()}
         recorded = [{"series": name, "values": " ".join(it + missing[name])} for name, it in self._series.items()]
         return [*recorded, {"series": LEADS, "values": f"1x{self.minutes}"}]
-
-
-def firing(minute: int, *alerts: str) -> dict[str, Any]:
-    samples = [{"labels": f'{{alertname="{alert}"}}', "value": 1} for alert in alerts]
-    expression = 'count by (alertname) (ALERTS{alertstate="firing"})'
-    return {"expr": expression, "eval_time": f"{minute}m", "exp_samples": samples}
 
 
 def test_alerts_fire_and_resolve_during_a_recovery_and_other_faults(prometheus_programs: Path, tmp_path: Path) -> None:
@@ -268,22 +260,6 @@ def test_only_a_drill_network_is_reported_after_a_day_even_if_the_operator_resta
     drill["input_series"][0]["values"] = "3x700 stale _x20 3x728 stale"
     similar = network_case(series, firing(1445, "CCFQuorumLost"), network=f"{DRILL}0", minutes=1445)
     check_alerts(prometheus_programs, tmp_path, [drill, similar], every="5m")
-
-
-def with_drill(case):
-    """Add the network of a drill with the same faults as `bank`. Any alert for it would change the expected counts."""
-    inputs = case["input_series"]
-    copies = [row | {"series": row["series"].replace("bank", DRILL)} for row in inputs if BANK in row["series"]]
-    return case | {"input_series": [*inputs, *copies]}
-
-
-def check_alerts(prometheus_programs, tmp_path, cases, rules=ALERTS, every="1m"):
-    test = {"rule_files": [str(rules)], "evaluation_interval": every, "tests": [with_drill(case) for case in cases]}
-    (tmp_path / "alerts.yaml").write_text(yaml.safe_dump(test))
-    done = subprocess.run(
-        [prometheus_programs / "promtool", "test", "rules", tmp_path / "alerts.yaml"], capture_output=True, text=True
-    )
-    assert done.returncode == 0, done.stdout + done.stderr
 
 
 def schedule_case(backups, expected, **spec):

@@ -8,6 +8,7 @@ from ccf_operator.api.attempt_status import CandidateResult, CandidateStage
 from ccf_operator.api.decision import Action, CCFRecoveryDecisionSpec
 from ccf_operator.api.node_status import StageProgress, WriteCheck, WriteCheckResult
 from ccf_operator.api.reasons import Reason
+from ccf_operator.api.service_status import StuckQuorum
 from ccf_operator.cli.cluster import decisions
 from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.display.terminal import plain
@@ -113,6 +114,12 @@ def test_no_options_are_offered_while_there_is_a_quorum(wording) -> None:
 
 def test_the_operator_waits_while_quorum_loss_is_only_suspected(wording) -> None:
     assert plan(observe(phases.suspected()).network).now == wording
+
+
+def test_plan_names_the_timer_of_a_stuck_quorum() -> None:
+    observed = observe(phases.suspected())
+    observed.network.status.quorum.stuck = StuckQuorum(since=observed.now)
+    assert "fenceStuckQuorumAfter" in plan(observed.network).now
 
 
 def test_plan_offers_resume_after_an_abort_and_adopt_or_ignore_for_orphaned_volumes() -> None:

@@ -1,11 +1,13 @@
 """The operator replaces a node that takes no part in the service, and only such a node (rules 38 and 39)."""
 
 import json
+from dataclasses import replace
 from datetime import timedelta
 
 import pytest
 
 from ccf_operator.api.status import Phase
+from ccf_operator.domain.decide import decide
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.joiner_planning import unused_volumes
 from ccf_operator.model.durations import Duration
@@ -252,6 +254,21 @@ def test_failed_node_leaves_first_if_only_its_host_has_room():
     history, node = with_fault(history=production_network("abc"))
     run_for(history, 480)
     assert_replaced(history, node)
+
+
+def test_replacement_is_kept_when_the_failed_node_frees_its_host():
+    setup = hang_history.Setup(operator_member=False, spare_hosts=0)
+    history, node = with_fault(history=hang_history.network(setup))
+    history.run(180)
+    joiner = history.status.nodes[-1]
+    waiting = history.observe().pods[joiner.name]
+    history.kill(node.pod)
+    history.pass_time(1)
+    history.pass_time(1)
+    observed = history.observe()
+    assert observed.claims[joiner.volume].phase == "Bound"
+    observed = replace(observed, pods={**observed.pods, joiner.name: waiting})  # The pod is bound after its PVC.
+    assert decide(observed).status.node(joiner.name).stop is None
 
 
 def test_status_names_the_node_that_cannot_exit_and_occupies_the_only_host():

@@ -15,7 +15,7 @@ from rich.text import Text
 from ccf_operator.api.attempt_status import Attempt, AttemptPhase, Start
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.restore_status import OrphanedVolumes
-from ccf_operator.api.service_status import QuorumEvidence, Verdict
+from ccf_operator.api.service_status import QuorumEvidence, QuorumStatus, Verdict
 from ccf_operator.api.site_status import SiteRole
 from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.cli.cluster.network import Network
@@ -268,15 +268,25 @@ def _without_attempt(network: Network, start: str) -> RecoveryPlan:
         )
         return RecoveryPlan(f"The operator starts a recovery from the surviving volumes. {then}", evidence)
     if status.quorum.verdict is Verdict.SUSPECTED:
-        now = (
-            "The operator is waiting until the quorum returns or its loss is proven. Unresponsive nodes may still be "
-            "running, so they do not prove a loss."
-        )
+        now = _describe_wait(status.quorum)
         if status.reason == Reason.OPERATOR_ISOLATED:
             return RecoveryPlan(now, (status.message, *evidence))
         ends = (start, "If you cannot wait: terminates all CCF nodes and recovers from their volumes.")
         return RecoveryPlan(now, evidence, (), (*out_of_service_commands(network), ends))
     return RecoveryPlan("The service has a quorum, so no recovery is needed.", evidence)
+
+
+def _describe_wait(quorum: QuorumStatus) -> str:
+    if quorum.stuck is not None:
+        return (
+            "The responding nodes show that no write succeeds. After spec.recovery.fenceStuckQuorumAfter, the operator "
+            "stops them and recovers the service, unless data could be lost or the status names another obstacle. To "
+            "prevent that, remove the field."
+        )
+    return (
+        "The operator is waiting until the quorum returns or its loss is proven. Unresponsive nodes may still be "
+        "running, so they do not prove a loss."
+    )
 
 
 def render_start_effects(network: Network) -> RenderableType:

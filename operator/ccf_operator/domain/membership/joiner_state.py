@@ -377,7 +377,12 @@ def _is_blocked_by_volume(context: ReadOnlyContext, record: NodeRecord) -> bool:
     if record.state is not PodState.UNSCHEDULED or is_claim_unbound(context, record.volume):
         return False
     pod = context.pod(record)
-    waited = context.now - (max(record.planned_at, pod.created_at) if pod is not None else record.planned_at)
+    created_at = pod.created_at if pod is not None else record.planned_at
+    # The joiner may have waited for the host of a failed node. Its PVC is then bound just before its pod.
+    freed_at = [
+        node.ended.at for node in context.status.nodes if node.ended and node.absence and record.replaces_unhealthy
+    ]
+    waited = context.now - max(record.planned_at, created_at, *freed_at)
     if pod is not None and pod.unschedulable is not None and _can_run_elsewhere(context, record):
         return waited > PLACELESS
     return waited > context.spec.recovery.start_deadline

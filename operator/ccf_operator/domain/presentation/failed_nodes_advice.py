@@ -96,6 +96,9 @@ def _request_replacement(context: ReadOnlyContext, record: NodeRecord) -> Step:
     plan = (
         _KEPT[wait] if isinstance(wait, Kept) else f"The operator replaces the node once it has been absent for {wait}."
     )
+    member = context.status.operator_member
+    if member is None or not member.usable:
+        plan += " The members must vote for the replacement."
     text = f"The other nodes form a quorum. {plan} To replace node {record.name} now, run:"
     return Step(text, commands.plugin("replace", record.name))
 

@@ -43,7 +43,7 @@ def _describe_plan(context: ReadOnlyContext) -> list[Step]:
     if (obstacle := joiner_obstacle(context) or fencing_obstacle(context)) is not None:
         return [Step(f"{finding} The operator does not start a recovery automatically. {obstacle}")]
     wait = context.spec.recovery.fence_stuck_quorum_after
-    return [Step(f"{finding} The operator starts a recovery once this has lasted {wait}.")]
+    return [Step(f"{finding} The operator starts a recovery {wait} after the time in status.quorum.stuck.since.")]
 
 
 def describe_hangs(context: ReadOnlyContext, observed: ServiceView) -> list[Step]:

@@ -49,7 +49,8 @@ def begin_attempt(draft: Draft) -> Attempt:
     status.service.status = None
     add_first_candidates(draft)
     volumes = counted(len(attempt.candidates), "volume")
-    message = f"Quorum loss is proven. Recovery attempt {attempt.number} starts with {volumes}."
+    cause = "Quorum loss is proven." if status.quorum.stuck is None else "The quorum is stuck."
+    message = f"{cause} Recovery attempt {attempt.number} starts with {volumes}."
     draft.add(Event(EventReason.RECOVERY_STARTED, message, warning=True), *fallback_events(status, before=None))
     return attempt
 

@@ -265,6 +265,7 @@ def test_replacement_is_kept_when_the_failed_node_frees_its_host():
     history.kill(node.pod)
     history.pass_time(1)
     history.pass_time(1)
+    history.process(joiner.name).mute = True
     observed = history.observe()
     assert observed.claims[joiner.volume].phase == "Bound"
     observed = replace(observed, pods={**observed.pods, joiner.name: waiting})  # The pod is bound after its PVC.

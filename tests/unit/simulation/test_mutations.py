@@ -2117,7 +2117,7 @@ MUTATIONS = (
     Mutation(
         38,
         "a node is replaced although only the operator has lost it",
-        "domain.quorum.absence.is_lost",
+        "domain.quorum.unheard_by_primary.is_lost",
         lambda _ack: True,
         UnitTest(
             "simulation.test_hung_nodes", "test_node_that_only_the_operator_cannot_reach_is_kept", {"is_busy": False}
@@ -2126,7 +2126,7 @@ MUTATIONS = (
     Mutation(
         38,
         "a node that the primary has lost counts as working",
-        "domain.quorum.absence.is_lost",
+        "domain.quorum.unheard_by_primary.is_lost",
         lambda _ack: False,
         UnitTest(
             "simulation.test_hung_nodes",

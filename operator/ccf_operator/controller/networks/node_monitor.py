@@ -25,7 +25,7 @@ from ccf_operator.ccf.states import LeadershipState
 from ccf_operator.controller.observe.observer import Clock, now
 from ccf_operator.domain.quorum.service import MARK_INTERVAL
 from ccf_operator.domain.quorum.stalls import awaits_commit, full_interfaces
-from ccf_operator.domain.quorum.unheard_by_primary import UNHEARD_MS
+from ccf_operator.domain.quorum.unheard_by_primary import is_lost
 from ccf_operator.domain.steady_state import SteadyNetwork, SteadyNode, opinion, trusted_acks
 from ccf_operator.model import names
 from ccf_operator.model.clock_skew import OWN_SKEW, is_in_future
@@ -208,7 +208,7 @@ class _MonitoredNode:
         """
         acks, was_behind = trusted_acks(consensus), self.behind
         self.behind = frozenset(peer for peer, ack in acks.items() if ack.seqno < mark.seqno)
-        return self.behind.isdisjoint(was_behind) and all(ack.last_received_ms < UNHEARD_MS for ack in acks.values())
+        return self.behind.isdisjoint(was_behind) and not any(map(is_lost, acks.values()))
 
     async def ask(self, path: str) -> object:
         """Return the JSON body of a 200 response. Raises one of `_UNUSABLE` otherwise.

@@ -308,9 +308,7 @@ class Observer:
             self._pods_and_their_environment(network, partial), self._governance(partial), self._share_reports(partial)
         )
         now = self._clock()
-        if not -OWN_SKEW <= now - self._last_observed_at <= LONGEST_GAP:
-            self._watched_since = now
-        self._last_observed_at = now
+        self._continue_watch(now)
         hosts = self._inventory.hosts_for(spec.node_pods)
         maybe_refused = [] if is_virtual(spec) else [one.name for one in unregistered_joiners(status.nodes, now)]
         self._hosts_seen = spec.node_pods, hosts
@@ -319,7 +317,7 @@ class Observer:
             now=now,
             answer_age=abs(now - asked_at) + OLDEST_ANSWER,
             watched_since=self._watched_since,
-            pods={pod.name: pod for pod in self._pod_times.corrected(pods.values(), now)},
+            pods=self._without_future_times(pods, now),
             machines=machines,
             archive_reports={name: it for name, pod in pods.items() if (it := self._archive_reports.get(pod.uid))},
             hosts=hosts if machines is not None else None,
@@ -331,6 +329,15 @@ class Observer:
             allowed_host_data=join_policy.snp_host_data if join_policy is not None else frozenset(),
             share_reports=share_reports,
         )
+
+    def _continue_watch(self, now: datetime) -> None:
+        """Record an observation. The watch restarts after a gap, or if the clock was set back."""
+        if not -OWN_SKEW <= now - self._last_observed_at <= LONGEST_GAP:
+            self._watched_since = now
+        self._last_observed_at = now
+
+    def _without_future_times(self, pods: Mapping[str, PodView], now: datetime) -> dict[str, PodView]:
+        return {pod.name: pod for pod in self._pod_times.corrected(pods.values(), now)}
 
     async def _read_services(self, network: NetworkRef) -> bool:
         """Read the network's Services, and return whether that succeeded."""

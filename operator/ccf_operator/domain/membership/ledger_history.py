@@ -31,7 +31,7 @@ from ccf_operator.domain.nodes.volume_use import known_ledger_bytes, last_measur
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.quorum.service import is_pending
-from ccf_operator.domain.quorum.unheard_by_primary import UNHEARD_MS
+from ccf_operator.domain.quorum.unheard_by_primary import is_lost
 from ccf_operator.model import names
 from ccf_operator.model.txid import TxID, recovered_tx_id
 
@@ -214,7 +214,7 @@ def copying_joiners(context: ReadOnlyContext, leader: NodeAnswers, trusted: Set[
         return frozenset()
     coming = (it for it in context.status.live_nodes() if it.command is Command.JOIN and it.joined_at is None)
     acks = leader.consensus.acks if leader.consensus is not None else {}
-    unheard = {node for node, ack in acks.items() if ack.last_received_ms >= UNHEARD_MS}
+    unheard = {node for node, ack in acks.items() if is_lost(ack)}
     staying = (it for it in coming if it.stop is None)
     counting = (
         it for it in staying if it.node_id not in trusted or (context.answers(it) and it.node_id not in unheard)

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime
 
 from ccf_operator.api.decision import Action
-from ccf_operator.api.node_status import Command
+from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.domain.backup_text import describe_backups, restored_backups
 from ccf_operator.domain.context import ReadOnlyContext
@@ -118,6 +118,11 @@ def _advise_on_hung_nodes(context: ReadOnlyContext) -> Message:
     gone = [record for record in living if (pod := context.pod(record)) is None or pod.deleting]
     if gone and gone == living:
         return release_machines(context, gone)
+    return _advise_termination(context, living, gone)
+
+
+def _advise_termination(context: ReadOnlyContext, living: list[NodeRecord], gone: list[NodeRecord]) -> Message:
+    """Advise deleting the pods of the `living` nodes. Those in `gone` have no pod left to delete."""
     pods = [record.name for record in living if record not in gone]
     delete = commands_for(context).delete_pods(pods) if pods else None
     unheard = [record for record in living if is_running_unheard(context, record)]

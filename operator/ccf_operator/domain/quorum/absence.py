@@ -15,7 +15,7 @@ from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.nodes.records import voting_node_ids
 from ccf_operator.domain.quorum.node_verdict import FAILED_AFTER, follows_primary, is_behind
 from ccf_operator.domain.quorum.service import ServiceView
-from ccf_operator.domain.quorum.unheard_by_primary import UNHEARD_MS, replies_to_primary
+from ccf_operator.domain.quorum.unheard_by_primary import is_lost, replies_to_primary
 
 
 def updated_absence(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> NodeAbsence | None:
@@ -50,11 +50,6 @@ def _cause(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) 
     pod = context.pod(record)
     # A rollout replaces a disrupted pod without a wait.
     return AbsenceCause.TERMINATING if pod is not None and pod.deleting and not pod.disruption else None
-
-
-def is_lost(ack: Ack | None) -> bool:
-    """Return whether the primary has had no reply from a node for `UNHEARD_MS`."""
-    return ack is not None and ack.last_received_ms >= UNHEARD_MS
 
 
 def cause_of_silence(context: ReadOnlyContext, record: NodeRecord) -> AbsenceCause:

@@ -8,13 +8,18 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.ccf.node_responses import NodeAnswers
+from ccf_operator.ccf.node_responses import Ack, NodeAnswers
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.quorum.service import ServiceView, recently_heard
 from ccf_operator.model import names
 
 UNHEARD_MS = 30_000
 """How long without a message means lost contact. A primary normally gets several per second (CCF facts §9)."""
+
+
+def is_lost(ack: Ack | None) -> bool:
+    """Return whether the primary has had no reply from a node for `UNHEARD_MS`."""
+    return ack is not None and ack.last_received_ms >= UNHEARD_MS
 
 
 def is_unheard_by_primary(observed: ServiceView, record: NodeRecord, answers: NodeAnswers | None) -> bool:
@@ -24,7 +29,7 @@ def is_unheard_by_primary(observed: ServiceView, record: NodeRecord, answers: No
         return False
     ack = leader.consensus.acks.get(record.node_id)
     counted_on = any(record.node_id in config.nodes for config in observed.configs)
-    return counted_on and ack is not None and ack.last_received_ms >= UNHEARD_MS
+    return counted_on and is_lost(ack)
 
 
 def nodes_unheard_by_primary(

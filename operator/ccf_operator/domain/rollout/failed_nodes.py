@@ -20,7 +20,7 @@ from ccf_operator.domain.rollout.revisions import ReplacementCause, replacement_
 from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long
 
 NO_ROOM_AFTER = timedelta(seconds=10)
-"""How long a replacement must be unschedulable to show that the cluster has no room for it."""
+"""How long a replacement must be unschedulable to show that the cluster lacks capacity for it."""
 
 _DECIDED = frozenset({ReplacementCause.REQUESTED, ReplacementCause.REMOVAL_PROPOSED})
 _CAUSES = {

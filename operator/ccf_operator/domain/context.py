@@ -13,6 +13,7 @@ from typing import Any, TypeVar, TypeVarTuple
 
 from ccf_operator.api.attempt_status import Attempt, Winner
 from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.site_status import SiteStatus
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
@@ -101,6 +102,12 @@ class ReadOnlyContext:
         """The recovery attempt in progress. Use this only while there is one."""
         assert self.status.attempt is not None
         return self.status.attempt
+
+    @property
+    def site(self) -> SiteStatus:
+        """The network's role among the sites of its archive, which must exist."""
+        assert self.status.archive is not None
+        return self.status.archive
 
     @property
     def winner(self) -> Winner:

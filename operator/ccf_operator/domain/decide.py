@@ -23,6 +23,7 @@ from ccf_operator.domain.steps import (
     first_node,
     kubernetes_objects,
     nodes,
+    promotion,
     records,
     service,
     standby,
@@ -113,7 +114,7 @@ def decide(observation: Observation) -> Plan:
     nodes.reconcile_governance(draft, view, outcome)
     # A recovery attempt may have just replaced the service.
     kubernetes_objects.update_announcements(draft, view)
-    standby.offer_failover(draft)
+    promotion.offer_failover(draft)
 
     # Any step above may have added or stopped nodes.
     kubernetes_objects.ensure_pods(draft)

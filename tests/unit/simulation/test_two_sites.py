@@ -98,7 +98,7 @@ _MUTATIONS = {
     ),
     "a move leaves its former location open": (
         _script("west follows", "move", "run", "failover", "run with members", "repair", "advice"),
-        {f"{_DOMAIN}.steps.site_role._leave_location": lambda *_: None},
+        {f"{_DOMAIN}.archive.locations.after_leaving": lambda _, memory: memory},
         "fork",
     ),
     "a takeover ignores local volumes": (
@@ -114,7 +114,7 @@ _MUTATIONS = {
     "a standby ignores that no site serves": (
         _script("west follows", "switchover", ("stop operator", WEST, 0), "run", "repair", "run"),
         {
-            f"{_DOMAIN}.steps.standby.promote": lambda *_: None,
+            f"{_DOMAIN}.steps.standby.automatic_promotion": lambda *_: None,
             f"{_DOMAIN}.phase.facts.standby_reason": lambda _: Reason.FOLLOWING,
         },
         "neither serves",
@@ -140,7 +140,7 @@ _MUTATIONS = {
     ),
     "a failover does not announce its loss": (
         _script("west follows", ("pause", EAST, 1), "run", "lose site", "failover", "run"),
-        {f"{_DOMAIN}.steps.standby.possible_loss": lambda *_: ["The service moves."]},
+        {f"{_DOMAIN}.steps.promotion.possible_loss": lambda *_: ["The service moves."]},
         "silent loss",
     ),
     "a failover counts as a switchover": (

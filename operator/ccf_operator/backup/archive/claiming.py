@@ -26,16 +26,14 @@ def claim(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport:
     """
     log.allows_gap = order.service is None  # The followers of a standby may have the lost record.
     try:
-        if (held := hold_claim(order, log)) is not None:
-            return held
         if order.site.departure is not None:
-            _close(order, log)
+            close_location(order, log)
         elif order.site.name is None and order.fenced_epoch is None:
-            rules.check_owner(log.refresh(), order)
+            read_owner(order, log)
+        elif (held := hold_claim(order, log)) is not None:
+            return held
         else:
-            if order.service is None and order.fenced_epoch is None and is_copy(log.signals.read(Heartbeat), order):
-                raise rules.WrongArchive("The location is a copy of the archive, so only a failover can claim it.")
-            log.settle(order, Claim(service=order.service, fenced_epoch=order.fenced_epoch))
+            write_claim(order, log)
     except (StoreFailed, ValueError) as error:
         return describe_error(error, log.head)
     report = rules.describe(log.head, Result.DONE)
@@ -43,7 +41,20 @@ def claim(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport:
     return report
 
 
-def _close(order: ArchiveOrder, log: ArchiveLog) -> None:
+def read_owner(order: ArchiveOrder, log: ArchiveLog) -> None:
+    """Read the end of the archive, and write nothing. Raises Refused if another network owns it."""
+    rules.check_owner(log.refresh(), order)
+
+
+def write_claim(order: ArchiveOrder, log: ArchiveLog) -> None:
+    """Append the claim, unless it is already in effect. Raises Refused if the archive does not permit it."""
+    is_automatic_promotion = order.service is None and order.fenced_epoch is None
+    if is_automatic_promotion and is_copy(log.signals.read(Heartbeat), order):
+        raise rules.WrongArchive("The location is a copy of the archive, so only a failover can claim it.")
+    log.settle(order, Claim(service=order.service, fenced_epoch=order.fenced_epoch))
+
+
+def close_location(order: ArchiveOrder, log: ArchiveLog) -> None:
     """Close a location that the site has left. Raises Refused if another site has taken over there, or may have."""
     head = log.refresh()
     if head is not None and rules.is_owner(head, order):

@@ -25,6 +25,7 @@ from ccf_operator.domain.archive.pods import (
     location_of,
     site_name,
 )
+from ccf_operator.domain.archive.site_changes import GaveWay
 from ccf_operator.domain.backup_text import restored_backups
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.helper_pods.lifecycle import own_pods
@@ -192,7 +193,7 @@ def proof_of_ownership(context: ReadOnlyContext) -> ArchiveReport | None:
     return None
 
 
-def find_takeover(context: ReadOnlyContext) -> tuple[ArchiveReport, str | None] | None:
+def find_takeover(context: ReadOnlyContext) -> GaveWay | None:
     """Return the final report of a pod which shows that the recorded service must not run here, and its location.
 
     The pod of an earlier attempt counts too, unless an administrator has since fenced the owner that it found.
@@ -205,7 +206,7 @@ def find_takeover(context: ReadOnlyContext) -> tuple[ArchiveReport, str | None] 
         is_replaced = report.result is Result.SUPERSEDED and _obeys(context, report)
         is_handed_over = report.result is Result.DONE and kind_of(pod) is Kind.HANDOVER
         if is_replaced or is_handed_over or (report.has_successor and _prefers_successor(context, report)):
-            return report, location_of(pod)
+            return GaveWay(report, location_of(pod))
     return None
 
 

@@ -49,6 +49,12 @@ def memory_of_volumes(context: ReadOnlyContext) -> ArchiveMemory | None:
     return max(filter(None, map(memory_on, _current_claims(context))), key=lambda it: it.revision, default=None)
 
 
+def current_memory(context: ReadOnlyContext) -> ArchiveMemory:
+    """Return the memory in the status, or an empty one."""
+    site = context.status.archive
+    return (site.memory if site is not None else None) or ArchiveMemory()
+
+
 def first_memory(context: ReadOnlyContext, site: SiteStatus) -> ArchiveMemory:
     """Return the memory for a status that has none, such as one from release 0.3.0."""
     memory = ArchiveMemory(location=site.location)

@@ -10,10 +10,10 @@ from datetime import datetime, timedelta
 from typing import Any, NamedTuple
 
 from ccf_operator.api.archive import CCFArchiveSpec
-from ccf_operator.api.site_status import ArchiveMemory
 from ccf_operator.contract.archive import ArchiveOrder, ArchiveReport, KnownArchive, Result, Site, Task, parse_report
 from ccf_operator.contract.backup_order import Location
 from ccf_operator.contract.backup_report import Failure
+from ccf_operator.domain.archive.memory import current_memory
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, RunArchivePod
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod, own_pod
@@ -116,7 +116,7 @@ def _settings(observation: Observation, archive: CCFArchiveSpec | None = None) -
 
 def _known_archive(context: ReadOnlyContext, site: Site, where: str) -> KnownArchive:
     status = context.status
-    memory = (status.archive.memory if status.archive is not None else None) or ArchiveMemory()
+    memory = current_memory(context)
     left_in = next((it.epoch for it in memory.others if it.location == where and site.departure), None)
     has_archived = memory.owned_service is not None or (was_site(context) and not memory.owners)
     is_familiar = bool(memory.owners) and (where == memory.location or left_in is not None)

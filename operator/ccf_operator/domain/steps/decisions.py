@@ -19,6 +19,7 @@ from ccf_operator.domain.adoption.orphaned_volumes import (
     scans_of_orphaned_volumes,
     updated_orphaned_volumes,
 )
+from ccf_operator.domain.archive.site_changes import PromotionBegan
 from ccf_operator.domain.archive.takeover import unscanned_volumes
 from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.decisions import rulings
@@ -29,7 +30,7 @@ from ccf_operator.domain.nodes.join_interface import wanted_network_policy
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.phase.facts import Facts
 from ccf_operator.domain.steps import attempt_lifecycle
-from ccf_operator.domain.steps.standby import promote
+from ccf_operator.domain.steps.site_role import change_site
 from ccf_operator.domain.steps.status_repair import write_adoption
 from ccf_operator.domain.steps.summary import write_summary
 
@@ -106,7 +107,7 @@ def _carry_out(draft: Draft, ruling: rulings.Ruling) -> None:
             start.to_site = None
             attempt_lifecycle.supersede_attempt(draft, why)
         case rulings.Promote(promotion):
-            promote(draft, promotion)
+            change_site(draft, PromotionBegan(promotion))
         case rulings.AbortPromotion(promotion, decision):
             promotion.aborted_by = decision
             promotion.problem = None

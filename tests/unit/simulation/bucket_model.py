@@ -30,6 +30,9 @@ class Upload(Enum):
 class Bucket:
     def __init__(self) -> None:
         self.objects: dict[str, bytes] = {}
+        self.written_at: dict[str, datetime] = {}
+        self.has_conditional_writes = True
+        """Without them, the server ignores the condition that an object is absent."""
         self.uploaded: list[tuple[str, bytes]] = []
         """The uploads that have arrived, and that the invariants have not read yet."""
         self.delayed: list[tuple[str, bytes, bool]] = []
@@ -46,11 +49,21 @@ class Bucket:
         return self.now.timestamp()
 
     def write(self, path: str, content: bytes, exclusive: bool) -> bool:
-        if exclusive and path in self.objects:
+        if exclusive and self.has_conditional_writes and path in self.objects:
             return False
         self.objects[path] = content
+        self.written_at[path] = self.now
         self.uploaded.append((path, content))
         return True
+
+    def put_copies(self, objects: dict[str, bytes]) -> None:
+        """Add the objects that are missing, as a tool that copies a bucket does."""
+        self.written_at |= dict.fromkeys(objects.keys() - self.objects.keys(), self.now)
+        self.objects = objects | self.objects
+
+    def describe(self, path: str) -> Listed:
+        """An object that a test has added directly counts as written when it is first seen."""
+        return Listed(path=path, size=len(self.objects[path]), last_modified=self.written_at.setdefault(path, self.now))
 
     def deliver(self) -> None:
         """Let the delayed uploads arrive, even if their pods are gone."""
@@ -86,7 +99,7 @@ class Connection(StoreClient):
             self.send("LIST", directory)
             paths = sorted(one for one in bucket.objects if one.startswith(f"{directory}/") and one > (after or ""))
             page = paths[: bucket.page_size]
-            yield [Listed(path=one, size=len(bucket.objects[one]), last_modified=bucket.now) for one in page]
+            yield [bucket.describe(one) for one in page]
             if page == paths:
                 return
             after = page[-1]
@@ -95,7 +108,7 @@ class Connection(StoreClient):
         self.send("GET", path)
         if (content := self.bucket.objects.get(path)) is None:
             raise FileNotFoundError(path)
-        return SimpleNamespace(meta={"size": len(content)}, bytes=lambda: content)
+        return SimpleNamespace(meta=self.bucket.describe(path), bytes=lambda: content)
 
     def probe(self, path: str, size: int = 1) -> bytes:
         return self.get(path, path).bytes()[:size]

@@ -5904,6 +5904,9 @@ spec:
                     type: array
                     items:
                       type: string
+                  copiedFrom:
+                    description: Internal.
+                    type: string
                   nodeVolumes:
                     type: object
                     additionalProperties:
@@ -5970,7 +5973,7 @@ spec:
                   site:
                     type: string
                   activeSite:
-                    description: Name of the site that owns the archive.
+                    description: Name of the site that owns the archive, or `unnamed`.
                     type: string
                   location:
                     description: Internal.
@@ -6034,6 +6037,9 @@ spec:
                         type: string
                       lossless:
                         type: boolean
+                      isUnprotected:
+                        description: Internal.
+                        type: boolean
                   memory:
                     description: Internal.
                     type: object
@@ -6081,6 +6087,26 @@ spec:
                               type: string
                           required:
                           - location
+                      isUnnamed:
+                        description: Internal.
+                        type: boolean
+                      original:
+                        description: Internal.
+                        type: object
+                        properties:
+                          uid:
+                            description: Internal.
+                            type: string
+                          replacedAt:
+                            description: Internal.
+                            type: string
+                            format: date-time
+                          epoch:
+                            description: Internal.
+                            type: integer
+                        required:
+                        - replacedAt
+                        - uid
                   settings:
                     description: Internal.
                     type: object
@@ -6093,6 +6119,35 @@ spec:
                   isForgetting:
                     description: Internal.
                     type: boolean
+                  unclaimed:
+                    description: Internal.
+                    type: object
+                    properties:
+                      location:
+                        description: Internal.
+                        type: string
+                      service:
+                        description: Internal.
+                        type: string
+                      txID:
+                        description: Internal.
+                        type: string
+                    required:
+                    - location
+                    - service
+                    - txID
+                  unreachableSince:
+                    description: Internal.
+                    type: string
+                    format: date-time
+                  lastSilence:
+                    description: Internal.
+                    type: string
+                    format: date-time
+                  endedSilence:
+                    description: Internal.
+                    type: string
+                    format: date-time
                 required:
                 - role
               backupSearches:

@@ -90,8 +90,8 @@ spec:
                 - rule: self == oldSelf
                   message: The network of an archive cannot be changed. Create a new CCFArchive instead.
               site:
-                description: Name of this site, such as `east`. It enables standby, failover and switchover, and requires
-                  object storage with conditional writes. Each site needs its own name. It cannot be changed once it is set.
+                description: Name of this site, such as `east`. It enables a standby and a switchover, and requires object
+                  storage with conditional writes. Each site needs its own name. It cannot be changed once it is set.
                 type: string
                 maxLength: 63
                 x-kubernetes-validations:

@@ -24,7 +24,7 @@ class CCFArchiveSpec(ApiModel):
     )
     site: SiteName | None = Field(
         default=None,
-        description="Name of this site, such as `east`. It enables standby, failover and switchover, and requires "
+        description="Name of this site, such as `east`. It enables a standby and a switchover, and requires "
         "object storage with conditional writes. Each site needs its own name. It cannot be changed once it is set.",
     )
     destination: BackupLocation = Field(
@@ -59,6 +59,7 @@ class ArchiveReason(StrEnum):
     DUPLICATE_SITE = "DuplicateSite"
     AWAITING_TAKEOVER = "AwaitingTakeover"
     VOLUMES_NOT_SHARED = "VolumesNotShared"
+    NOT_OWNED = "NotOwned"
     SUPERSEDED = "Superseded"
 
 

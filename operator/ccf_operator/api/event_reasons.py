@@ -86,6 +86,7 @@ class EventReason(StrEnum):
     FETCHING_ARCHIVE = "FetchingArchive"
     HANDED_OVER = "HandedOver"
     SUPERSEDED = "Superseded"
+    ARCHIVE_NOT_OWNED = "ArchiveNotOwned"
     LOCATION_LEFT_OPEN = "LocationLeftOpen"
 
     # A recovery needs a decision, or has received one.

@@ -143,6 +143,9 @@ class Adopted(StatusModel):
     network_uids: Internal[list[str]] = Field(
         default_factory=list, description="UIDs of the CCFNetwork objects that the adopted network had."
     )
+    copied_from: Internal[str | None] = Field(
+        default=None, description="UID of the CCFNetwork that wrote the ledger, if it may still exist elsewhere."
+    )
     node_volumes: dict[str, str] = Field(
         default_factory=dict, description="PVC name for each CCF node ID of the adopted network."
     )

@@ -12,6 +12,9 @@ from pydantic import Field
 from ccf_operator.api.base import Internal, Moment, RecordedTxID, StatusModel
 from ccf_operator.model.stored_formats import ARCHIVE_MEMORY
 
+UNNAMED_SITE = "unnamed"
+"""The name by which the status and a Failover decision refer to a network without a site."""
+
 
 class SiteRole(StrEnum):
     """What a network does with its archive."""
@@ -28,6 +31,7 @@ class Absence(StrEnum):
     MOVED = "Moved"
     STOPPED = "Stopped"
     SILENT = "Silent"
+    """The location may be a copy. Release 0.4.0 also stored this value after a long silence."""
     COPIED = "Copied"
 
 
@@ -37,6 +41,22 @@ class OpenLocation(StatusModel):
     location: str = Field(description="Digest of the location.")
     epoch: int | None = Field(default=None, description="Epoch in which the site left it. Absent for a new location.")
     tx_id: RecordedTxID | None = Field(default=None, alias="txID", description="TxID that a new location must reach.")
+
+
+class Original(StatusModel):
+    """A network whose service was restored here without a claim, so that it still owns the archive."""
+
+    uid: str = Field(description="UID of that CCFNetwork.")
+    replaced_at: Moment = Field(description="Time when an administrator approved the restore.")
+    epoch: int | None = Field(default=None, description="Epoch in which this site first found it as the owner.")
+
+
+class UnclaimedArchive(StatusModel):
+    """An archive that another network owns."""
+
+    location: str = Field(description="Digest of its location.")
+    service: str = Field(description="Key fingerprint of its latest service.")
+    tx_id: RecordedTxID = Field(alias="txID", description="Its last transaction.")
 
 
 class ArchiveMemory(StatusModel):
@@ -51,6 +71,8 @@ class ArchiveMemory(StatusModel):
     owned_service: str | None = Field(default=None, description="Its latest service when this site last owned it.")
     active_site: str | None = Field(default=None, description="Site that has taken over. Absent on the active site.")
     others: list[OpenLocation] = Field(default_factory=list, description="Other locations that are not closed yet.")
+    is_unnamed: bool | None = Field(default=None, description="Whether the network has no site, and needs no claim.")
+    original: Original | None = Field(default=None, description="The network that this one replaced without a claim.")
 
     @property
     def locations(self) -> set[str]:
@@ -70,17 +92,18 @@ class Promotion(StatusModel):
     claimed_at: Moment | None = Field(default=None, description="Time when a standby's claim succeeded.")
     problem: Internal[str | None] = Field(default=None, description="Why the last try of that claim failed.")
     lossless: bool = Field(default=False, description="Whether a handover proves that nothing is lost.")
+    is_unprotected: Internal[bool | None] = Field(default=None, description="Whether the claim can be overwritten.")
 
 
 class SiteStatus(StatusModel):
     """The role of this network among the sites that share its archive."""
 
     role: SiteRole = Field(
-        description="Active: this site writes the archive. Standby: it follows the archive. Promoting: it is taking "
+        description="Active: this site runs the service. Standby: it follows the archive. Promoting: it is taking "
         "over. Superseded: another site has taken over."
     )
     site: str | None = Field(default=None, description="Name of this site.")
-    active_site: str | None = Field(default=None, description="Name of the site that owns the archive.")
+    active_site: str | None = Field(default=None, description="Name of the site that owns the archive, or `unnamed`.")
     location: Internal[str | None] = Field(default=None, description="Digest of the location that the role is for.")
     epoch: Internal[int | None] = Field(default=None, description="Latest known epoch of the archive.")
     active_site_recovering: bool | None = Field(
@@ -104,3 +127,16 @@ class SiteStatus(StatusModel):
     is_forgetting: Internal[bool | None] = Field(
         default=None, description="Whether the site has stopped archiving, and removes the memory from its PVCs."
     )
+    unclaimed: Internal[UnclaimedArchive | None] = Field(
+        default=None, description="The archive, if this network runs without owning it."
+    )
+    unreachable_since: Internal[Moment | None] = Field(default=None, description="Since when the bucket is unusable.")
+    last_silence: Internal[Moment | None] = Field(default=None, description="Start of the owner's latest silence.")
+    ended_silence: Internal[Moment | None] = Field(
+        default=None, description="Start of the latest silence after which the owner has served again."
+    )
+
+    @property
+    def name(self) -> str:
+        """The name under which this network would own the archive."""
+        return self.site or UNNAMED_SITE

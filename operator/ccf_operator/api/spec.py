@@ -353,6 +353,11 @@ class Restore(ApiModel):
         names_data = self.backup is not None or (self.archive is not None and self.archive.tx_id is not None)
         return self.if_empty == "Create" and not names_data and self.source.volume_snapshot is None
 
+    @property
+    def wants_latest(self) -> bool:
+        """Whether the restore stands for the latest ledger, and not for a point that an administrator has chosen."""
+        return self.may_create or (self.archive is not None and self.archive.tx_id is None)
+
 
 class Certificates(ApiModel):
     """Settings of the certificates that CCF creates when a node or a service starts."""

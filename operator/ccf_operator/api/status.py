@@ -450,6 +450,21 @@ class NetworkStatus(StatusModel):
         return next((record for record in self.nodes if record.node_id == node_id), None)
 
     @property
+    def is_site(self) -> bool:
+        """Whether a recovery must claim the archive. A network without a site has a role only around a takeover."""
+        return self.archive is not None and not (self.archive.memory is not None and self.archive.memory.is_unnamed)
+
+    @property
+    def is_unclaimed(self) -> bool:
+        """Whether the network runs although another one owns its archive."""
+        return self.archive is not None and self.archive.unclaimed is not None
+
+    @property
+    def copied_from(self) -> str | None:
+        """The UID of the network that may still exist, while copies of its volumes are being recovered."""
+        return self.adopted.copied_from if self.adopted is not None else None
+
+    @property
     def is_superseded(self) -> bool:
         """Whether another site has taken over, so that no node may run."""
         return self.archive is not None and self.archive.role is SiteRole.SUPERSEDED

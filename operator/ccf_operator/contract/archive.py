@@ -11,7 +11,7 @@ from enum import StrEnum
 
 from ccf_operator.api.base import ApiModel, RecordedTxID
 from ccf_operator.api.service_status import LedgerVersions
-from ccf_operator.api.site_status import Absence
+from ccf_operator.api.site_status import UNNAMED_SITE, Absence
 from ccf_operator.contract.backup_order import Location
 from ccf_operator.contract.backup_report import Failure
 from ccf_operator.contract.pod_report import UNREADABLE, load_report
@@ -117,7 +117,7 @@ class Ownership(ApiModel):
     @property
     def active_site(self) -> str:
         """Return the name of the site that may run the service, which a failover must confirm as fenced."""
-        return self.handed_to or (self.owner.name or "unnamed").partition("/")[0]
+        return self.handed_to or (self.owner.name or UNNAMED_SITE).partition("/")[0]
 
     @property
     def open_epoch(self) -> int:
@@ -161,6 +161,12 @@ class ArchiveReport(ApiModel):
     """Whether the owner's heartbeat was written for another bucket or prefix."""
     silent_since: datetime | None = None
     """When the owner last showed that it archives here, if that is too long ago."""
+    served_at: datetime | None = None
+    """When the primary of another network that owns the archive last heard from a quorum."""
+    claimed_at: datetime | None = None
+    """When the storage received that network's claim, if the log ends with it."""
+    is_unprotected: bool | None = None
+    """Whether the storage lacks conditional writes, so that a late upload can replace the claim."""
     standbys: Standbys | None = None
     """The acknowledgements, once an archiver has read them."""
     lag_seconds: float | None = None

@@ -2,12 +2,19 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
 from enum import StrEnum
 from typing import ClassVar, Literal
 
 from pydantic import AwareDatetime, Field
 
 from ccf_operator.api.base import RecordedTxID, StatusModel
+
+CLOCK_SKEW = timedelta(seconds=30)
+"""How far the clocks of two sites may differ."""
+
+SILENCE = timedelta(minutes=2)
+"""How long a site may go without a heartbeat before it counts as silent."""
 
 
 class Signal(StatusModel):

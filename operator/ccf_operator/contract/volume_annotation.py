@@ -67,6 +67,9 @@ class VolumeAnnotation(StatusModel):
     network_deleted: bool | None = Field(
         default=None, description="Whether that CCFNetwork was deleted. A copy of a running network's PVC lacks this."
     )
+    copied_from: str | None = Field(
+        default=None, description="UID of another CCFNetwork from which this ledger was copied or restored."
+    )
     configuration: Configuration | None = Field(
         default=None, description="Last known committed consensus configuration."
     )

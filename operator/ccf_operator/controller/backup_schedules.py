@@ -192,7 +192,9 @@ class BackupSchedules:
 
 def _is_standby(network: Raw | None) -> bool:
     try:
-        return network is not None and ((status := status_of(network)).is_standby or status.promotion is not None)
+        if network is None or (status := status_of(network)).is_unclaimed:
+            return False
+        return status.is_standby or status.promotion is not None
     except Unreadable:
         return False
 

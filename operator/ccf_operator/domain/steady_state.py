@@ -17,7 +17,8 @@ from ccf_operator.api.service_status import HighWaterMark, Verdict
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.ccf.node_responses import Ack, ConsensusDetails
 from ccf_operator.ccf.states import LeadershipState
-from ccf_operator.domain.archive.standby import silent_since
+from ccf_operator.domain.archive.memory import current_memory
+from ccf_operator.domain.archive.reachability import has_lost_bucket
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import Effect, RoutineEffect
@@ -158,10 +159,12 @@ def _pods_without_continuous_helpers(observation: Observation) -> set[str]:
 
 
 def _awaits_archive(context: ReadOnlyContext) -> bool:
-    """Return whether a move or a silence is in progress. No notification shows its next stage."""
+    """Return whether a move, a watch or an outage is in progress. No notification shows its next stage."""
     if (site := context.status.archive) is None:
         return False
-    return bool(site.memory and site.memory.others) or (site.absence is None and silent_since(context) is not None)
+    memory = current_memory(context)
+    is_warning_due = site.unreachable_since is not None and not has_lost_bucket(context)
+    return bool(memory.others) or memory.original is not None or is_warning_due
 
 
 def _may_have_to_propose(context: ReadOnlyContext) -> bool:

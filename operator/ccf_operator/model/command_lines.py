@@ -81,11 +81,13 @@ class NetworkCommands:
         """Return the command that writes a proposal to a file and submits it."""
         return f"{_echo(proposal)} > {shlex.quote(file)} && {self.plugin('propose', file)}"
 
-    def decide(self, action: str, token: str, *, volume: str | None = None) -> str:
+    def decide(self, action: str, token: str, *, volume: str | None = None, fenced_site: str | None = None) -> str:
         """Return the command that creates a CCFRecoveryDecision."""
         spec = {"network": self.network, "token": token, "action": action}
         if volume is not None:
             spec["volume"] = volume
+        if fenced_site is not None:
+            spec["fencedSite"] = fenced_site
         decision = {
             "apiVersion": labels.API_VERSION,
             "kind": labels.DECISION_KIND,

@@ -206,10 +206,10 @@ def test_failover_at_a_location_that_was_not_closed_is_found_before_a_recovery()
     assert east.status.archive.token is None
 
 
-@pytest.mark.parametrize("how", ["stopped", "moved without access", "copied"])
+@pytest.mark.parametrize("how", ["stopped", "copied"])
 def test_failover_warns_if_the_active_site_would_not_notice_it(how):
     east, west = sites()
-    assert "fork" not in str(west.status.archive.possible_loss)
+    assert "without this destination" not in str(west.status.archive.possible_loss)
     west.fail_over("east")
     unwarned = west.decisions.pop()
     if how == "stopped":
@@ -217,17 +217,21 @@ def test_failover_warns_if_the_active_site_would_not_notice_it(how):
         east.archive = None
         assert run(run(east)).status.archive is None
         assert not any(ARCHIVE_ANNOTATION in volume.annotations for volume in east.cluster.claims.values())
-    elif how == "copied":
+    else:
         (copy := Bucket()).objects.update(east.bucket.objects)
         move(west, to=copy)
-    else:
-        east.connection.is_down = True
-        move(east, to=Bucket())
-        run(east, after=901)
-    assert "fork" in str(run(west).status.archive.possible_loss)
+    assert "without this destination" in str(run(west).status.archive.possible_loss)
     west.decisions.append(unwarned)
     assert "token" in run(west).decisions[0].message
     kill(east)
+    reconcile_until(east, lambda: is_awaiting_members(east))
+
+
+def test_site_recovers_after_it_has_given_up_closing_its_previous_location():
+    east, _ = sites()
+    east.connection.is_down = True
+    move(east, to=Bucket())
+    kill(run(east, after=901))
     reconcile_until(east, lambda: is_awaiting_members(east))
 
 

@@ -230,7 +230,7 @@ def test_failover_is_withdrawn_if_the_old_site_began_a_recovery_unseen():
     assert_follows(run(west))
     assert west.decisions[0].state == "Refused"
     assert west.status.archive.token not in (None, token)
-    assert "begun its own recovery" in west.status.archive.possible_loss[-1]
+    assert "begun its own recovery" in str(west.status.archive.possible_loss)
 
 
 def test_promotion_is_withdrawn_if_another_standby_takes_over_from_it():
@@ -357,9 +357,11 @@ def test_only_the_successor_of_a_deleted_network_gets_its_archive_without_a_fail
     assert_recovers(east, ledger)
 
 
-def test_restored_network_without_a_site_opens_and_keeps_running_when_it_gets_one():
-    site = adopt_as_another_network(active_site(None, nodes=1), "backup")
-    site.run_to_completion(decides=True)
+def test_restored_network_keeps_running_when_it_later_gets_the_archive_of_its_original():
+    site = active_site(None, nodes=1)
+    archive, site.archive = site.archive, None
+    adopt_as_another_network(site, "backup").run_to_completion(decides=True)
+    site.archive = archive
     for name in None, "east":
         site.archive.spec.site = name
         assert health(run(site)) == ("Running", "Running", "Ready")

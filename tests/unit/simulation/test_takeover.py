@@ -101,6 +101,17 @@ def test_token_expires_with_age_and_when_the_silent_site_returns(hours, returns,
     assert run(west).decisions[0].state == state
 
 
+@with_and_without_standby
+def test_silence_changes_neither_the_text_nor_the_token(standby):
+    east, west = replaced(standby=standby)
+    shown = run(run(east)).status.archive
+    assert "has left this location cannot notice the failover" in str(shown.possible_loss)
+    fence(west)
+    for seconds in 200, 1000:
+        later = run(east, after=seconds).status.archive
+        assert (later.token, later.possible_loss) == (shown.token, shown.possible_loss)
+
+
 @pytest.mark.parametrize("why", ["more than an hour old", "is not fenced"])
 def test_stuck_failover_expires(why):
     east, west = sites()
@@ -184,7 +195,7 @@ def test_failover_warns_of_a_copy_that_was_made_before_the_new_owner_archived(st
     west.fail_over("east")
     (copy := Bucket()).objects.update(run(west).bucket.objects)
     east.change_destination(copy)
-    assert "fork" in str(run(run(east)).status.archive.possible_loss)
+    assert "without this destination" in str(run(run(east)).status.archive.possible_loss)
 
 
 def test_possible_loss_is_still_reported_if_an_old_status_interrupts_a_failover():

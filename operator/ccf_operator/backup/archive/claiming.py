@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+
 from ccf_operator.backup.archive import rules
 from ccf_operator.backup.archive.expiry import hold_claim
 from ccf_operator.backup.archive.log import ArchiveLog, NoConditionalWrites
@@ -28,30 +30,32 @@ def claim(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport:
     try:
         if order.site.departure is not None:
             close_location(order, log)
-        elif order.site.name is None and order.fenced_epoch is None:
-            read_owner(order, log)
-        elif (held := hold_claim(order, log)) is not None:
-            return held
-        else:
-            write_claim(order, log)
+            return _describe_end(order, log)
+        if order.site.name is None and order.fenced_epoch is None:
+            return read_owner(order, log)
+        return hold_claim(order, log) or write_claim(order, log)
+    except rules.Superseded as error:
+        return _describe_other_owner(order, log, error)
     except (StoreFailed, ValueError) as error:
         return describe_error(error, log.head)
-    report = rules.describe(log.head, Result.DONE)
-    report.has_successor = (log.head is not None and order.service in log.head.services[:-1]) or None
-    return report
 
 
-def read_owner(order: ArchiveOrder, log: ArchiveLog) -> None:
-    """Read the end of the archive, and write nothing. Raises Refused if another network owns it."""
+def read_owner(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport:
+    """Report the end of the archive, and write nothing. Raises Refused if another network owns it."""
     rules.check_owner(log.refresh(), order)
+    return _describe_end(order, log)
 
 
-def write_claim(order: ArchiveOrder, log: ArchiveLog) -> None:
+def write_claim(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport:
     """Append the claim, unless it is already in effect. Raises Refused if the archive does not permit it."""
     is_automatic_promotion = order.service is None and order.fenced_epoch is None
     if is_automatic_promotion and is_copy(log.signals.read(Heartbeat), order):
         raise rules.WrongArchive("The location is a copy of the archive, so only a failover can claim it.")
     log.settle(order, Claim(service=order.service, fenced_epoch=order.fenced_epoch))
+    report = _describe_end(order, log)
+    if order.site.name is None and not log.has_conditional_writes():  # A site cannot write without them.
+        report.is_unprotected = True
+    return report
 
 
 def close_location(order: ArchiveOrder, log: ArchiveLog) -> None:
@@ -69,6 +73,27 @@ def close_location(order: ArchiveOrder, log: ArchiveLog) -> None:
         return  # The site never wrote to this location.
     if head is not None and head.owners & order.own_uids.union(order.known.owners):
         rules.check_owner(head, order)
+
+
+def _describe_end(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport:
+    report = rules.describe(log.head, Result.DONE)
+    report.has_successor = (log.head is not None and order.service in log.head.services[:-1]) or None
+    return report
+
+
+def _describe_other_owner(order: ArchiveOrder, log: ArchiveLog, error: rules.Superseded) -> ArchiveReport:
+    """Report the owner with its signs of life. A failure to read those must not hide the owner."""
+    head = log.head
+    assert head is not None
+    report = describe_error(error, head)
+    with suppress(StoreFailed):
+        heartbeat = log.signals.read(Heartbeat)
+        report.is_copy = is_copy(heartbeat, order) or None
+        if heartbeat is not None and heartbeat.owner == head.ownership.owner.uid:
+            report.served_at = heartbeat.served_at
+        if head.ownership.is_recovering:
+            report.claimed_at = log.written_at(head.number)
+    return report
 
 
 def describe_error(error: Exception, head: Head | None = None) -> ArchiveReport:

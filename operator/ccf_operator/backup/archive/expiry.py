@@ -10,10 +10,9 @@ from ccf_operator.backup.archive.log import ArchiveLog
 from ccf_operator.backup.archive.signals import PERIOD
 from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.contract.archive import ArchiveOrder, ArchiveReport, Result
-from ccf_operator.contract.site_signals import Heartbeat
+from ccf_operator.contract.site_signals import CLOCK_SKEW, Heartbeat
 
 LIFETIME = timedelta(hours=1)
-CLOCK_SKEW = timedelta(seconds=30)
 WATCH = 2 * PERIOD
 
 

@@ -314,10 +314,20 @@ class ArchiveLog:
             if isinstance(record.change, Segment):
                 yield record.change, record
 
-    def require_conditional_writes(self) -> None:
-        """Raise NoConditionalWrites if the storage rejects or ignores the condition that an object is absent."""
+    def written_at(self, number: int) -> datetime | None:
+        """Return when the storage received a record, if that is known."""
+        with suppress(FileNotFoundError):
+            return self._client.get(record_path(number), record_path(number)).meta.get("last_modified")
+        return None
+
+    def has_conditional_writes(self) -> bool:
+        """Return whether the storage enforces the condition that an object is absent. The test writes an object."""
         self._is_conditional = self._is_conditional or self._client.has_conditional_writes(f"{ARCHIVE}/probe")
-        if not self._is_conditional:
+        return self._is_conditional
+
+    def require_conditional_writes(self) -> None:
+        """Raise NoConditionalWrites if the storage rejects or ignores that condition."""
+        if not self.has_conditional_writes():
             raise NoConditionalWrites(
                 "The storage does not support conditional writes, which a standby needs. Use other storage, or a "
                 "CCFArchive without spec.site."

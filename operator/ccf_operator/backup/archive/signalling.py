@@ -15,12 +15,11 @@ from ccf_operator.backup.archive.log import ArchiveLog
 from ccf_operator.backup.archive.signals import PERIOD, SignalStore
 from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.contract.archive import ArchiveOrder, ArchiveReport
-from ccf_operator.contract.site_signals import Acknowledgement, Heartbeat, Standbys, StandbyState
+from ccf_operator.contract.site_signals import SILENCE, Acknowledgement, Heartbeat, Standbys, StandbyState
 from ccf_operator.model.digests import digest
 from ccf_operator.stage.surveying import Say
 
 PERIOD_WITHOUT_SITE = timedelta(minutes=10)
-SILENCE = timedelta(minutes=2)
 _MAX_LAG_SECONDS = 30
 _RETRY = timedelta(minutes=1)
 """The pause after a refused write, which is normal for a standby with read-only access."""
@@ -150,6 +149,7 @@ class FollowerSignals:
         if archived_at - heartbeat.written_at > 3 * PERIOD:
             return report  # The owner archives without heartbeats, as it does after a rollback to release 0.3.0.
         report.is_copy = is_copy(heartbeat, self.order)
+        report.served_at = heartbeat.served_at
         heard_at = max(archived_at, heartbeat.current_at)
         if report.ownership.owner.name is not None and read_at - heard_at > SILENCE:
             report.silent_since = heard_at

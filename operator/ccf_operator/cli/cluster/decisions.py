@@ -154,10 +154,14 @@ def site_of(network: Network) -> SiteStatus:
 
 def failover_decision(network: Network, fenced_site: str, reason: str | None) -> Decision:
     """Build the decision that takes the archive over. Raises Failure unless `fenced_site` can be replaced now."""
-    site = site_of(network)
+    if (site := network.status.archive) is None:
+        why = f"Network {network.name} reports no site, and has found no archive of another network to take over."
+        fix = f"If it replaces a lost network, apply that network's CCFArchive. {_see_plan(network.name)}"
+        raise Failure(Exit.NOT_NOW, why, fix)
     if site.token is None:
-        why = f"Site {site.site} has the role {site.role.value}, and cannot start a failover now."
-        cause = "Select the standby with --context." if site.role is SiteRole.ACTIVE else network.status.message
+        why = f"Site {site.name} has the role {site.role.value}, and cannot start a failover now."
+        is_owner = site.role is SiteRole.ACTIVE and site.unclaimed is None
+        cause = "Select the standby with --context." if is_owner else network.status.message
         raise Failure(Exit.NOT_NOW, why, f"{cause} {_see_plan(network.name)}")
     if site.active_site not in (None, fenced_site):
         why = f"The active site is {site.active_site}, not {fenced_site}."

@@ -8,7 +8,7 @@ import typer
 
 from ccf_operator.api.decision import Action, DecisionState
 from ccf_operator.api.reasons import Reason
-from ccf_operator.api.site_status import SiteRole
+from ccf_operator.api.site_status import UNNAMED_SITE, SiteRole
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.cli.arguments.options import DecidingOptions, NetworkName, WaitSeconds, on_cluster
 from ccf_operator.cli.cluster import decisions
@@ -26,7 +26,10 @@ from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.digests import digest
 
 FencedSite = Annotated[
-    str, typer.Option(metavar="SITE", help="The active site. You confirm that its CCF nodes cannot run or restart.")
+    str,
+    typer.Option(
+        metavar="SITE", help="The lost site, or `unnamed`. You confirm that its CCF nodes cannot run or restart."
+    ),
 ]
 ToSite = Annotated[str, typer.Option(metavar="SITE", help="The spec.site of the standby's CCFArchive.")]
 
@@ -35,21 +38,25 @@ ToSite = Annotated[str, typer.Option(metavar="SITE", help="The spec.site of the 
 async def failover(
     kubectl: Kubectl, name: NetworkName, fenced_site: FencedSite, deciding: DecidingOptions, seconds: WaitSeconds = 300
 ) -> None:
-    """Promote a standby after the active site is lost.
+    """Take the archive over from a lost cluster.
 
-    Run this command at the standby. It shows what may be lost, and prints the last TxID that is kept.
+    Run this command at the standby, or in the cluster that replaces the lost one. It shows what may be lost, and prints
+    the last TxID that is kept.
     """
     network = await with_archive(kubectl, await load(kubectl, name))
     decision = decisions.failover_decision(network, fenced_site, deciding.reason)
+    status = network.status
+    assert status.archive is not None
+    owner = "the original cluster" if fenced_site == UNNAMED_SITE else f"site {fenced_site}"
     effects = [
-        *(decisions.site_of(network).possible_loss or ()),
-        f"If a CCF node at site {fenced_site} still runs, two services can commit. You can never merge their ledgers.",
+        *(status.archive.possible_loss or ()),
+        f"If a CCF node at {owner} still runs, two services can commit. You can never merge their ledgers.",
     ]
-    if decisions.site_of(network).role is SiteRole.SUPERSEDED:
+    if status.is_superseded:
         effects.append("This site no longer reads the archive, which may reach further than the TxID shown above.")
-    elif network.status.reason != Reason.FOLLOWING:
-        effects.append(f"This standby is not ready ({network.status.reason}). {network.status.message}")
-    question = f"Is site {fenced_site} fenced, and do you accept this loss?"
+    elif status.is_standby and status.reason != Reason.FOLLOWING:
+        effects.append(f"This standby is not ready ({status.reason}). {status.message}")
+    question = f"Is {owner} fenced, and do you accept this loss?"
     await _move(kubectl, network, decision, deciding, effects=effects, question=question, seconds=seconds)
 
 
@@ -84,7 +91,9 @@ async def _move(
 ) -> None:
     output = Format.YAML if deciding.dry_run and deciding.output is Format.TEXT else deciding.output
     out, manifest = message_console(output), decisions.manifest(network, decision)
-    effects = [*effects, "The service is unavailable until the members open it. Clients then need its new certificate."]
+    keeps_serving = network.status.is_unclaimed and network.status.service.opened_at is not None
+    outage = "The service is unavailable until the members open it. Clients then need its new certificate."
+    effects = [*effects, "This network keeps its ledger and its nodes." if keeps_serving else outage]
     print_sections(out, *archive_sections(network), titled("What happens", *(marked("-", one) for one in effects)))
     if deciding.dry_run:  # GitOps tools need a name
         manifest["metadata"]["name"] = manifest["metadata"].pop("generateName") + digest(manifest["spec"])[:8]
@@ -96,22 +105,31 @@ async def _move(
         progress = Progress(kubectl, network.name, out, seconds, "The operator continues without this command.")
         answer["txID"] = await _final_tx_id(progress, decision.action)
     report_answer(out, answer, output)
-    out.print(f"Final TxID: {answer['txID'] or 'not known yet. See the recovery at the new active site.'}")
+    if not keeps_serving:
+        out.print(f"Final TxID: {answer['txID'] or 'not known yet. See the recovery at the new active site.'}")
 
 
 async def _final_tx_id(progress: Progress, action: Action) -> str | None:
     """Wait until the archive has its new owner. Raises Failure if the decision was withdrawn or aborted."""
     status = await progress.until(f"the {action.lower()}", lambda one: not _is_moving(one))
     site, is_failover = status.archive, action is Action.FAILOVER
-    if site is None or is_failover != (site.role in (SiteRole.PROMOTING, SiteRole.ACTIVE)):
+    if is_failover != _owns_archive(status):
         answer = next((record.message for record in status.decisions if record.action == action), "It was withdrawn.")
         cause = answer if is_failover else "This site is still the active one."
         fix = f"Review the current plan: {plugin_command('recovery', 'plan', progress.name)}"
         raise Failure(Exit.REFUSED, f"The {action.lower()} did not complete. {cause}", fix)
-    return None if site.tx_id is None else str(site.tx_id)
+    return None if site is None or site.tx_id is None else str(site.tx_id)
+
+
+def _owns_archive(status: NetworkStatus) -> bool:
+    if status.archive is None:  # A network without a site drops its role after the takeover.
+        return status.service.opened_at is not None
+    return status.archive.role in (SiteRole.PROMOTING, SiteRole.ACTIVE) and not status.is_unclaimed
 
 
 def _is_moving(status: NetworkStatus) -> bool:
+    if status.is_superseded or status.is_unclaimed:
+        return status.promotion is not None
     if status.archive is not None and status.archive.role is SiteRole.PROMOTING:
         return status.archive.tx_id is None
     return any(one is not None and one.to_site is not None for one in (status.start, status.attempt))

@@ -72,7 +72,8 @@ def plan(network: Network) -> RecoveryPlan:
             _orphaned_volume_choices(found, command) if found is not None and found.token is not None else (),
         )
     as_reported = f"{sentence(status.message)}\n{sentence(status.next_step)}".strip()
-    if (site := status.archive) is not None and site.role is not SiteRole.ACTIVE:
+    is_only_unclaimed = status.is_unclaimed and status.attempt is None
+    if (site := status.archive) is not None and (site.role is not SiteRole.ACTIVE or is_only_unclaimed):
         failover = plugin_command("failover", network.name, "--fenced-site", site.active_site or "SITE")
         choices = ((failover, "Only if that site is fenced: recovers the service here."),) if site.token else ()
         return RecoveryPlan(as_reported, (), tuple(site.possible_loss or ()), choices)

@@ -105,7 +105,8 @@ def scans_of_orphaned_volumes(context: ReadOnlyContext, others: Iterable[ClaimVi
 
 def _needs_decision(status: NetworkStatus) -> bool:
     """Return whether orphaned volumes need a decision: the network has not started, or its status is out of date."""
-    return not (has_started_network(status) or status.is_standby) or status.outdated is not None
+    uses_archive = status.is_standby or status.promotion is not None
+    return not (has_started_network(status) or uses_archive) or status.outdated is not None
 
 
 def updated_orphaned_volumes(context: ReadOnlyContext) -> OrphanedVolumes | None:
@@ -172,6 +173,7 @@ def adopt_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ado
     adoption = adoption_of(context, decision.name, key, claims, annotated)
     recoveries = max(it.recovery_count for it in annotated.values() if it.service_key == key)
     adopted = adoption.adopted.model_copy(update={"possible_loss": _lost_later_services(context, key, recoveries)})
+    adopted.copied_from = _original_of(context, adoption)
     counters = adoption.counters.model_copy()
     if context.uid in adopted.network_uids:  # Only the status was lost, so tokens of earlier attempts may still exist.
         counters.next_attempt = max(counters.next_attempt, recoveries + GAP)
@@ -179,6 +181,13 @@ def adopt_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ado
     message = f"The operator will recover the service with public key {key[:16]}… from {volumes}."
     message = join_sentences(message, *describe_backups(adopted.backups or {}))
     return replace(adoption, adopted=adopted, counters=counters), message
+
+
+def _original_of(context: ReadOnlyContext, adoption: AdoptVolumes) -> str | None:
+    """Return the UID of the network that wrote the adopted ledger, unless it is this one or was deleted."""
+    ledger = adoption.newest
+    is_own = ledger.network_uid in (context.uid, *adoption.inherited_from)
+    return ledger.copied_from or (None if is_own else ledger.network_uid)
 
 
 def adoption_of(

@@ -76,6 +76,7 @@ def annotation_of(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnot
     current = status.configuration
     return VolumeAnnotation(
         network_uid=context.uid,
+        copied_from=status.copied_from,
         lineage=list(volume.lineage),
         next_generation=volume.next_generation,
         next_node=status.counters.next_node,

@@ -37,7 +37,7 @@ def has_service_to_archive(status: NetworkStatus) -> bool:
     """Return whether this site has an open service that no recovery is replacing."""
     if status.service.opened_at is None or (status.archive is not None and status.archive.role is not SiteRole.ACTIVE):
         return False
-    return status.attempt is None
+    return status.attempt is None and not status.is_unclaimed
 
 
 def archiver_changes(context: ReadOnlyContext) -> Iterator[Effect]:

@@ -11,10 +11,11 @@ from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import ArchiveClaim, ArchiveClaimState, AttemptPhase
 from ccf_operator.api.reasons import Reason
+from ccf_operator.api.restore_status import SearchResult
 from ccf_operator.api.service_status import Verdict
-from ccf_operator.api.site_status import SiteStatus
-from ccf_operator.contract.archive import ArchiveReport, Result, Task
+from ccf_operator.contract.archive import ArchiveReport, Task
 from ccf_operator.domain.archive.leaving import closing_pod, location_to_close
+from ccf_operator.domain.archive.memory import current_memory
 from ccf_operator.domain.archive.pods import (
     ArchivePod,
     archive_pod,
@@ -25,11 +26,10 @@ from ccf_operator.domain.archive.pods import (
     location_of,
     site_name,
 )
-from ccf_operator.domain.archive.site_changes import GaveWay
-from ccf_operator.domain.backup_text import restored_backups
+from ccf_operator.domain.archive.unclaimed import is_empty_network
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.helper_pods.lifecycle import own_pods
-from ccf_operator.domain.helper_pods.policy import ARCHIVE_RETRY, Kind, kind_of
+from ccf_operator.domain.helper_pods.policy import ARCHIVE_RETRY, Kind
 from ccf_operator.domain.recovery.tokens import waiver_token
 from ccf_operator.domain.recovery.transitions import AttemptState
 from ccf_operator.model.clock_skew import is_in_future
@@ -45,12 +45,14 @@ AWAITED_FOR = timedelta(seconds=45)
 
 def needs_archive_claim(context: ReadOnlyContext) -> bool:
     """Return whether the network has an archive, or was a site when its service last ran."""
-    return context.observation.archive is not None or context.status.archive is not None
+    return context.observation.archive is not None or context.status.is_site
 
 
 def archive_claim_obstacle(context: ReadOnlyContext) -> str | None:
     """Return why the CCFArchive no longer leads to the archive in which another site would have taken over."""
-    if context.status.archive is not None and site_name(context) is None:
+    if not context.status.is_site:
+        return None
+    if site_name(context) is None:
         return "The volumes belong to a site, but the network has no CCFArchive with spec.site. Create it."
     if has_moved(context):
         return "The CCFArchive's spec.destination is not the location at which this site last archived. Change it back."
@@ -85,20 +87,35 @@ def is_just_promoted(context: ReadOnlyContext) -> bool:
 
 
 def owner_check_pod(context: ReadOnlyContext) -> ArchivePod | None:
-    """Describe the pod that notices a failover while the service is down and no recovery has begun."""
+    """Describe the pod that reads the owner of the archive while neither an archiver nor a recovery does."""
     status = context.status
-    is_down = status.service.opened_at is not None and status.quorum.verdict in (Verdict.SUSPECTED, Verdict.LOST)
-    if not is_down or status.is_superseded or site_name(context) is None:
+    if context.observation.archive is None or status.is_superseded:
+        return None
+    if status.service.opened_at is None:
+        return _first_check_pod(context)
+    is_down = site_name(context) is not None and status.quorum.verdict in (Verdict.SUSPECTED, Verdict.LOST)
+    if not is_down and current_memory(context).original is None:
         return None
     return _repeated(context, archive_pod(context, Task.CLAIM, only_reads=True, service=status.service.public_key))
 
 
+def _first_check_pod(context: ReadOnlyContext) -> ArchivePod | None:
+    """Describe the pod with which an empty network looks for an archive to take over. Nothing waits for it."""
+    status = context.status
+    results = [search.result for search in status.backup_searches or () if search.archive is not None]
+    needs_quota = any(record.pod_uid is None for record in status.live_nodes())
+    if not is_empty_network(context) or SearchResult.EMPTY in results or needs_quota:
+        return None
+    pod = archive_pod(context, Task.CLAIM, only_reads=True)
+    return _repeated(context, pod) if status.is_unclaimed else pod
+
+
 def _repeated(context: ReadOnlyContext, pod: ArchivePod) -> ArchivePod:
     """Return the pod, marked for replacement if its result is old or has an unknown age."""
-    if pod.done_at is None:
+    if pod.pod is None or not pod.wanted.keep:
         return pod
-    confirmed_at = confirmation_time(pod, context.now)
-    is_due = confirmed_at is None or context.now - confirmed_at > REPEAT_AFTER
+    answered_at = confirmation_time(pod, context.now) if pod.done_at is not None else pod.pod.created_at
+    is_due = answered_at is None or abs(context.now - answered_at) > REPEAT_AFTER
     return replace(pod, wanted=replace(pod.wanted, outdated=True)) if is_due else pod
 
 
@@ -170,7 +187,7 @@ def archive_claim_hold(context: ReadOnlyContext) -> AttemptState | None:
         return None
     if claim.state is ArchiveClaimState.PENDING:
         return AttemptState(AttemptPhase.JOINING if has_winner else AttemptPhase.RECOVERING, Reason.CLAIMING_ARCHIVE)
-    if claim.state is not ArchiveClaimState.FAILED or context.status.archive is None:
+    if claim.state is not ArchiveClaimState.FAILED or not context.status.is_site:
         return None
     phase = AttemptPhase.JOINING if has_winner else AttemptPhase.AWAITING_APPROVAL
     return AttemptState(phase, Reason.ARCHIVE_UNREACHABLE, claim.problem or "", waiver_token(context.uid, attempt))
@@ -191,49 +208,3 @@ def proof_of_ownership(context: ReadOnlyContext) -> ArchiveReport | None:
         if is_owner and is_current and location_of(pod) == location_digest(context):
             return report
     return None
-
-
-def find_takeover(context: ReadOnlyContext) -> GaveWay | None:
-    """Return the final report of a pod which shows that the recorded service must not run here, and its location.
-
-    The pod of an earlier attempt counts too, unless an administrator has since fenced the owner that it found.
-    """
-    fenced = context.status.promotion.fenced_epoch if context.status.promotion is not None else None
-    for pod in own_pods(context.observation, Kind.HANDOVER, Kind.ARCHIVE_CLAIMER, Kind.ARCHIVER):
-        report = final_report(pod)
-        if report is None or report.ownership is None or (fenced is not None and report.ownership.epoch <= fenced):
-            continue
-        is_replaced = report.result is Result.SUPERSEDED and _obeys(context, report)
-        is_handed_over = report.result is Result.DONE and kind_of(pod) is Kind.HANDOVER
-        if is_replaced or is_handed_over or (report.has_successor and _prefers_successor(context, report)):
-            return GaveWay(report, location_of(pod))
-    return None
-
-
-def _obeys(context: ReadOnlyContext, report: ArchiveReport) -> bool:
-    """A network without a site gives way only if the archive was its own. It may have been restored from another's."""
-    status = context.status
-    if status.archive is not None or site_name(context) is not None:
-        return True
-    copied = status.adopted.network_uids if status.adopted is not None and not status.adopted.backups else ()
-    return not {context.uid, *(status.service.inherited_from or ()), *copied}.isdisjoint(report.former_owners)
-
-
-def _prefers_successor(context: ReadOnlyContext, report: ArchiveReport) -> bool:
-    """Return whether this is the attempt's own claim, and no administrator has chosen the earlier service."""
-    attempt = context.status.attempt
-    if attempt is None or attempt.winner or attempt.pinned or restored_backups(context.status):
-        return False
-    may_write = site_name(context) is not None and archive_claim_obstacle(context) is None
-    return may_write and archive_claim_pod(context).final == report
-
-
-def describe_takeover(site: SiteStatus) -> str:
-    """Return why a site is superseded."""
-    if site.handed_over:
-        end = f" up to {site.tx_id}" if site.tx_id is not None else ""
-        return f"The service was handed over to site {site.active_site} with all transactions{end}."
-    if site.promotion is not None and site.promotion.decision is None:
-        return "The archive has a later service than these volumes, so the operator recovers that service instead."
-    owner = f"Site {site.active_site}" if site.active_site not in (None, site.site) else "Another CCFNetwork"
-    return f"{owner} owns the archive, so running the service here would fork its ledger."

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from ccf_operator.api.site_status import Absence, Promotion, SiteStatus
 from ccf_operator.contract.archive import ArchiveReport, Ownership
-from ccf_operator.domain.archive.leaving import CLOSING_DEADLINE
 from ccf_operator.domain.archive.memory import current_memory
 from ccf_operator.domain.archive.pods import site_name
 from ccf_operator.domain.archive.site_changes import OwnerSeen
@@ -15,7 +14,6 @@ from ccf_operator.domain.archive.standby import (
     followers,
     is_archive_damaged,
     latest_ownership,
-    reported_silence,
     working_reports,
 )
 from ccf_operator.domain.context import ReadOnlyContext
@@ -25,23 +23,21 @@ def followed_owner(context: ReadOnlyContext, site: SiteStatus) -> OwnerSeen | No
     """Return what the followers report about the owner, or None if that must not replace what the site knows."""
     reports = [follower.latest for follower in followers(context).values() if follower.latest is not None]
     latest = latest_ownership(reports)
-    if latest is None or latest.owner.name is None or _is_late(context, site, latest):
+    if latest is None or _is_late(context, site, latest):
         return None
     if site.promotion is not None:
         has_lost_claim = site.promotion.claimed_at is not None and latest.owner.uid != context.uid
         return OwnerSeen(latest) if has_lost_claim else None
+    if latest.owner.name is None and context.spec.standby:
+        return None
     if _is_own(context, latest) and current_memory(context).location not in (None, site.location):
         return None  # This site wrote here before another one took over elsewhere.
-    return _describe(context, latest, [report for report in reports if report.ownership == latest])
+    return _describe(latest, [report for report in reports if report.ownership == latest])
 
 
-def _describe(context: ReadOnlyContext, latest: Ownership, reports: list[ArchiveReport]) -> OwnerSeen:
+def _describe(latest: Ownership, reports: list[ArchiveReport]) -> OwnerSeen:
     verified = next((report for report in reports if report.error is None and report.tx_id is not None), None)
-    if any(report.is_copy for report in reports):
-        return OwnerSeen(latest, Absence.COPIED, verified)
-    if (since := reported_silence(reports)) is not None and context.now - since > CLOSING_DEADLINE:
-        return OwnerSeen(latest, Absence.SILENT, verified)
-    return OwnerSeen(latest, None, verified)
+    return OwnerSeen(latest, any(report.is_copy for report in reports), verified)
 
 
 def _is_late(context: ReadOnlyContext, site: SiteStatus, latest: Ownership) -> bool:
@@ -61,7 +57,7 @@ def _is_own(context: ReadOnlyContext, ownership: Ownership) -> bool:
 def automatic_promotion(context: ReadOnlyContext, seen: OwnerSeen) -> Promotion | None:
     """Return the promotion that needs no decision, because the archive already names this site."""
     ownership = seen.ownership
-    if is_archive_damaged(context) or seen.absence is Absence.COPIED:
+    if is_archive_damaged(context) or seen.is_copy:
         return None
     if ownership.handed_to is not None and ownership.handed_to == site_name(context):
         return Promotion(from_site=ownership.owner.name)

@@ -124,6 +124,8 @@ def _why_unused(facts: ArchiveFacts) -> tuple[str, str] | None:
         )
     if facts.role is SiteRole.SUPERSEDED:
         return ArchiveReason.SUPERSEDED, f"Another site has taken over the archive. See the status of {network}."
+    if facts.network.is_unclaimed:
+        return ArchiveReason.NOT_OWNED, f"Another CCFNetwork owns the archive. See the status of {network}."
     if facts.role is SiteRole.ACTIVE and not has_service_to_archive(facts.network):
         return ArchiveReason.WAITING, f"Archiving starts when the new or recovered service of {network} opens."
     return None

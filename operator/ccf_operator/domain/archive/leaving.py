@@ -15,7 +15,7 @@ from ccf_operator.domain.archive.pods import ArchivePod, archive_pod, has_moved,
 from ccf_operator.domain.context import ReadOnlyContext
 
 CLOSING_DEADLINE = timedelta(minutes=15)
-"""How long a serving site tries to close a location. After that much silence, a failover there warns of a fork."""
+"""How long a serving site tries to close a location."""
 
 
 def location_to_close(context: ReadOnlyContext) -> OpenLocation | None:

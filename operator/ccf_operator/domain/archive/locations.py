@@ -14,6 +14,7 @@ def with_destination(context: ReadOnlyContext, memory: ArchiveMemory, *, is_serv
     """Record the destination before the archiver uses it, and make it the current location when it has the ledger."""
     here = location_digest(context)
     assert here is not None
+    memory = revised(context, memory, is_unnamed=None)
     if memory.location is None or (context.status.adopted is not None and not memory.owners):
         memory = revised(context, memory, location=here)
     elif is_serving and here not in memory.locations:

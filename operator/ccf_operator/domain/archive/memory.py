@@ -9,7 +9,8 @@ from collections.abc import Iterator
 from functools import lru_cache
 from typing import Any
 
-from ccf_operator.api.site_status import ArchiveMemory, SiteRole, SiteStatus
+from ccf_operator.api.service_status import Verdict
+from ccf_operator.api.site_status import UNNAMED_SITE, ArchiveMemory, SiteRole, SiteStatus
 from ccf_operator.contract.archive import ArchiveReport
 from ccf_operator.domain.cluster.newer_formats import newer_annotation
 from ccf_operator.domain.context import ReadOnlyContext
@@ -39,13 +40,12 @@ def _current_claims(context: ReadOnlyContext) -> list[ClaimView]:
     if status.is_standby:
         attempt = status.counters.next_attempt
         return [it for name, it in claims.items() if names.standby_attempt(name, context.name, context.uid) == attempt]
-    used = {record.volume for record in status.live_nodes()}
     key = status.service.public_key
-    return [claim for it in status.volumes if it.service == key or it.name in used if (claim := context.claim(it.name))]
+    return [claim for volume in status.volumes if volume.service == key if (claim := context.claim(volume.name))]
 
 
 def memory_of_volumes(context: ReadOnlyContext) -> ArchiveMemory | None:
-    """Return the latest of the memories on the network's PVCs."""
+    """Return the latest of the memories on the network's PVCs. A spare volume that a node reuses has no say."""
     return max(filter(None, map(memory_on, _current_claims(context))), key=lambda it: it.revision, default=None)
 
 
@@ -61,7 +61,7 @@ def first_memory(context: ReadOnlyContext, site: SiteStatus) -> ArchiveMemory:
     archive = context.observation.archive
     attempt = context.status.attempt
     if site.role is SiteRole.SUPERSEDED:
-        memory.active_site = site.active_site or "unnamed"
+        memory.active_site = site.active_site or UNNAMED_SITE
         memory.epoch = site.epoch or 0
     elif site.promotion is not None and site.promotion.claimed_at is None and not (attempt and attempt.winner):
         # That release called a superseded site active as soon as its failover began.
@@ -103,10 +103,19 @@ def identity_in(report: ArchiveReport) -> dict[str, Any]:
 
 def memory_changes(context: ReadOnlyContext) -> Iterator[RememberArchive]:
     """Yield the effects that copy the memory to the PVCs, or remove it after the site has stopped archiving."""
-    if (site := context.status.archive) is None:
-        return
-    memory = None if site.is_forgetting else site.memory
+    site = context.status.archive
+    memory = None if site is None or site.is_forgetting else site.memory
     text = memory.model_dump_json(by_alias=True, exclude_none=True) if memory is not None else None
-    for claim in _current_claims(context):
+    for claim in filter(None, map(context.claim, sorted(_volumes_to_annotate(context)))):
         if claim.annotations.get(ARCHIVE_ANNOTATION) != text and not newer_annotation(claim):
             yield RememberArchive(claim.name, claim.uid, text)
+
+
+def _volumes_to_annotate(context: ReadOnlyContext) -> set[str]:
+    """Return the volumes in use. After archiving has stopped, the spare ones must forget too."""
+    status = context.status
+    is_serving = status.attempt is None and status.quorum.verdict in (Verdict.HEALTHY, Verdict.DEGRADED)
+    has_stopped = is_serving if status.archive is None else status.archive.is_forgetting
+    if has_stopped:
+        return {volume.name for volume in status.volumes}
+    return {claim.name for claim in _current_claims(context)} | {record.volume for record in status.live_nodes()}

@@ -121,13 +121,26 @@ def _known_archive(context: ReadOnlyContext, site: Site, where: str) -> KnownArc
     has_archived = memory.owned_service is not None or (was_site(context) and not memory.owners)
     is_familiar = bool(memory.owners) and (where == memory.location or left_in is not None)
     return KnownArchive(
-        owners=tuple(memory.owners),
+        owners=tuple(memory.owners) or original_uids(context),
         epoch=memory.epoch if left_in is None else left_in,
         recovery_count=max(memory.recovery_count, status.service.recovery_count),
-        is_familiar=is_familiar,
+        is_familiar=is_familiar or _knows_no_location(context),
         active_site=memory.active_site,
         has_archived=has_archived and (is_familiar or site.departure is None),
     )
+
+
+def original_uids(context: ReadOnlyContext) -> tuple[str, ...]:
+    """Return the networks from which the volumes were restored. They identify an archive that is not remembered."""
+    original = current_memory(context).original
+    return tuple(filter(None, (context.status.copied_from, original.uid if original is not None else None)))
+
+
+def _knows_no_location(context: ReadOnlyContext) -> bool:
+    """Return whether the network cannot tell an older location from its own, so that it must obey any of them."""
+    memory = current_memory(context)
+    is_copy_without_memory = context.status.copied_from is not None and not memory.owners
+    return is_copy_without_memory or memory.original is not None or not context.status.is_site
 
 
 def was_site(context: ReadOnlyContext) -> bool:
@@ -163,6 +176,11 @@ def failure_of(context: ReadOnlyContext, found: ArchivePod) -> str | None:
 def site_name(context: ReadOnlyContext) -> str | None:
     """Return the name of this site, or None if the network shares no archive with other sites."""
     return context.observation.archive.spec.site if context.observation.archive is not None else None
+
+
+def may_follow(context: ReadOnlyContext) -> bool:
+    """Return whether the network may follow its archive. Without a site, it does so only in order to take over."""
+    return site_name(context) is not None or (context.observation.archive is not None and not context.spec.standby)
 
 
 def location_digest(context: ReadOnlyContext) -> str | None:

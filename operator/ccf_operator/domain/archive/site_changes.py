@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from ccf_operator.api.site_status import Absence, ArchiveMemory, Promotion, SiteRole
+from ccf_operator.api.site_status import ArchiveMemory, Promotion, SiteRole
 from ccf_operator.contract.archive import ArchiveReport, Ownership
 from ccf_operator.domain.recovery.transitions import UnknownTransition
 
@@ -36,6 +36,25 @@ class GaveWay:
 
 
 @dataclass(frozen=True)
+class CopyReleased:
+    """A restored copy no longer points to the archive whose owner stopped it. Its recovery warns of a fork."""
+
+
+@dataclass(frozen=True)
+class FoundUnclaimed:
+    """The network may keep running, although it does not own the archive in this report."""
+
+    report: ArchiveReport
+
+
+@dataclass(frozen=True)
+class NoLongerUnclaimed:
+    """The network has no archive to take over any more, for example because it now owns its destination."""
+
+    is_owner: bool = False
+
+
+@dataclass(frozen=True)
 class StoodBy:
     """A network without nodes begins to follow the archive."""
 
@@ -49,10 +68,10 @@ class StandbyRestarted:
 
 @dataclass(frozen=True)
 class OwnerSeen:
-    """A standby has read who owns the archive. `verified` is the report of a follower that has that owner's ledger."""
+    """A site has read who owns the archive. `verified` is the report of a follower that has that owner's ledger."""
 
     ownership: Ownership
-    absence: Absence | None = None
+    is_copy: bool = False
     verified: ArchiveReport | None = None
 
 
@@ -85,6 +104,9 @@ SiteChange = (
     | Remembered
     | Forgotten
     | GaveWay
+    | CopyReleased
+    | FoundUnclaimed
+    | NoLongerUnclaimed
     | StoodBy
     | StandbyRestarted
     | OwnerSeen
@@ -109,13 +131,17 @@ TRANSITIONS: Mapping[type[SiteChange], Mapping[SiteRole | None, set[SiteRole | N
     },
     Remembered: {None: {_ACTIVE}, _ACTIVE: {_ACTIVE}},
     Forgotten: {role: {None} for role in (None, *SiteRole)},
-    GaveWay: {_ACTIVE: {_SUPERSEDED}},
+    GaveWay: {None: {_SUPERSEDED}, _ACTIVE: {_SUPERSEDED}},
+    CopyReleased: {_SUPERSEDED: {_ACTIVE}},
+    FoundUnclaimed: {None: {_ACTIVE}, _ACTIVE: {_ACTIVE}},
+    NoLongerUnclaimed: {_ACTIVE: {_ACTIVE}},
     StoodBy: {None: {_STANDBY}, _SUPERSEDED: {_STANDBY, _PROMOTING}},
     StandbyRestarted: {role: {_STANDBY} for role in (None, _ACTIVE, _SUPERSEDED, _STANDBY)},
-    OwnerSeen: {_STANDBY: {_STANDBY}, _PROMOTING: {_PROMOTING}},
-    PromotionBegan: {_STANDBY: {_PROMOTING}, _SUPERSEDED: {_SUPERSEDED}},
-    PromotionWithdrawn: {_PROMOTING: {_STANDBY}},
-    Claimed: {_PROMOTING: {_PROMOTING}},
+    OwnerSeen: {_STANDBY: {_STANDBY}, _PROMOTING: {_PROMOTING}, _ACTIVE: {_ACTIVE}},
+    # An unclaimed network stays active throughout its takeover, unless it must first stop an empty service.
+    PromotionBegan: {_STANDBY: {_PROMOTING}, _SUPERSEDED: {_SUPERSEDED}, _ACTIVE: {_ACTIVE, _SUPERSEDED}},
+    PromotionWithdrawn: {_PROMOTING: {_STANDBY}, _ACTIVE: {_ACTIVE}},
+    Claimed: {_PROMOTING: {_PROMOTING}, _ACTIVE: {_ACTIVE}},
     Activated: {_PROMOTING: {_ACTIVE}},
 }
 """For each change, the roles in which it can happen, and the roles that can result. None is a network without one."""

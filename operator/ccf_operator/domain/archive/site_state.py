@@ -7,15 +7,25 @@ from __future__ import annotations
 
 from typing import Any, assert_never
 
-from ccf_operator.api.site_status import Absence, ArchiveMemory, Promotion, SiteRole, SiteStatus
+from ccf_operator.api.site_status import Absence, ArchiveMemory, Promotion, SiteRole, SiteStatus, UnclaimedArchive
 from ccf_operator.contract.archive import ArchiveReport, Ownership, Result
-from ccf_operator.domain.archive.memory import after_rollback, first_memory, identity_in, memory_of_volumes, revised
-from ccf_operator.domain.archive.pods import location_digest, site_name
+from ccf_operator.domain.archive.memory import (
+    after_rollback,
+    current_memory,
+    first_memory,
+    identity_in,
+    memory_of_volumes,
+    revised,
+)
+from ccf_operator.domain.archive.pods import location_digest, original_uids, site_name, was_site
 from ccf_operator.domain.archive.site_changes import (
     Activated,
     Claimed,
+    CopyReleased,
     Forgotten,
+    FoundUnclaimed,
     GaveWay,
+    NoLongerUnclaimed,
     OwnerSeen,
     PromotionBegan,
     PromotionWithdrawn,
@@ -26,6 +36,7 @@ from ccf_operator.domain.archive.site_changes import (
     StoodBy,
     check_transition,
 )
+from ccf_operator.domain.archive.standby import ended_silence, silent_since
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.model.txid import TxID
 
@@ -52,7 +63,8 @@ def _derive_public_fields(context: ReadOnlyContext, site: SiteStatus, *, is_foll
     site.role = SiteRole.ACTIVE if memory.active_site is None else SiteRole.SUPERSEDED
     site.site = site_name(context) or site.site
     site.location = memory.location
-    site.active_site = memory.active_site or site.site
+    if site.unclaimed is None:
+        site.active_site = memory.active_site or site.site
     if site.role is SiteRole.SUPERSEDED and site.epoch is None:
         site.epoch = memory.epoch
 
@@ -60,7 +72,7 @@ def _derive_public_fields(context: ReadOnlyContext, site: SiteStatus, *, is_foll
 def _with_facts(context: ReadOnlyContext, change: SiteChange) -> SiteStatus | None:
     """Return a copy of the site in which the change is recorded."""
     before = context.status.archive
-    site = before.model_copy() if before is not None else _blank_site()
+    site = before.model_copy() if before is not None else _blank_site(memory=new_memory(context))
     match change:
         case Forgotten():
             return None
@@ -72,17 +84,26 @@ def _with_facts(context: ReadOnlyContext, change: SiteChange) -> SiteStatus | No
             site.memory = memory
         case GaveWay(report, location):
             _give_way(context, site, report, location)
+        case CopyReleased():
+            return _blank_site(memory=revised(context, current_memory(context), active_site=None))
+        case FoundUnclaimed(report):
+            _record_unclaimed(context, site, report)
+        case NoLongerUnclaimed(is_owner):
+            _end_unclaimed(context, site, is_owner=is_owner)
         case StoodBy():
+            site.memory = before.memory if before is not None else None
             site.handed_over = None
             site.superseded_at = None
         case OwnerSeen():
             _follow_owner(context, site, change)
         case PromotionBegan(promotion):
-            site.promotion = promotion
-            site.tx_id = None
+            _begin_promotion(context, site, promotion)
         case PromotionWithdrawn():
             site.promotion = None
             site.tx_id = None
+        case Claimed() if site.unclaimed is not None:
+            site.promotion = None
+            _end_unclaimed(context, site, is_owner=True)
         case Claimed(report):
             _record_claim(context, site, report)
         case Activated():
@@ -92,7 +113,12 @@ def _with_facts(context: ReadOnlyContext, change: SiteChange) -> SiteStatus | No
     return site
 
 
-def _blank_site(*, memory: ArchiveMemory | None = None) -> SiteStatus:
+def new_memory(context: ReadOnlyContext) -> ArchiveMemory:
+    """Return the memory of a network that has had no role."""
+    return ArchiveMemory() if site_name(context) or was_site(context) else ArchiveMemory(is_unnamed=True)
+
+
+def _blank_site(*, memory: ArchiveMemory | None) -> SiteStatus:
     return SiteStatus(role=SiteRole.ACTIVE, memory=memory)
 
 
@@ -114,16 +140,46 @@ def _give_way(context: ReadOnlyContext, site: SiteStatus, report: ArchiveReport,
     found = report.ownership
     assert found is not None
     assert site.memory is not None
-    _record_owner(site, found)
+    _record_owner(site, found, is_copy=bool(report.is_copy))
     site.superseded_at = context.now
     if site.memory.owners and location not in (None, site.memory.location):
         site.absence = site.absence or Absence.SILENT  # The location may be a copy.
     site.location = location or site.location or location_digest(context)
-    site.settings = site.closing_since = site.is_forgetting = None
+    site.settings = site.closing_since = site.is_forgetting = site.unclaimed = site.unreachable_since = None
     _record_handover(context, site, found, report.tx_id)
     # If this network has itself archived a later service, it needs no decision to take that service over.
     site.promotion = Promotion() if report.result is Result.DONE and not site.handed_over else None
-    _remember(context, site, active_site=found.active_site, others=[], **identity_in(report))
+    if _precedes_volumes(context, site.memory, found):
+        _remember(context, site, owned_service=report.service)
+    _remember(context, site, active_site=found.active_site, others=[], original=None, **identity_in(report))
+
+
+def _precedes_volumes(context: ReadOnlyContext, memory: ArchiveMemory, found: Ownership) -> bool:
+    """Return whether a later service on the volumes would continue the archive, although they do not record that."""
+    return found.owner.uid in original_uids(context) or (bool(memory.is_unnamed) and found.awaits_service)
+
+
+def _record_unclaimed(context: ReadOnlyContext, site: SiteStatus, report: ArchiveReport) -> None:
+    assert report.ownership is not None
+    _record_owner(site, report.ownership, is_copy=bool(report.is_copy))
+    site.unclaimed = UnclaimedArchive(location=location_digest(context), service=report.service, txID=report.tx_id)
+    if (original := current_memory(context).original) is not None and original.epoch is None:
+        _remember(context, site, original=original.model_copy(update={"epoch": site.epoch}))
+
+
+def _end_unclaimed(context: ReadOnlyContext, site: SiteStatus, *, is_owner: bool) -> None:
+    site.unclaimed = site.epoch = site.absence = site.active_site_recovering = None
+    if is_owner:
+        _remember(context, site, original=None)
+
+
+def _begin_promotion(context: ReadOnlyContext, site: SiteStatus, promotion: Promotion) -> None:
+    site.promotion = promotion
+    site.tx_id = None
+    if site.unclaimed is not None and context.status.service.opened_at is None:
+        site.location = site.unclaimed.location
+        site.unclaimed = site.settings = None
+        _remember(context, site, active_site=site.active_site, others=[])
 
 
 def _record_handover(context: ReadOnlyContext, site: SiteStatus, found: Ownership, end: TxID | None) -> None:
@@ -135,8 +191,9 @@ def _record_handover(context: ReadOnlyContext, site: SiteStatus, found: Ownershi
 
 
 def _follow_owner(context: ReadOnlyContext, site: SiteStatus, seen: OwnerSeen) -> None:
-    _record_owner(site, seen.ownership)
-    site.absence = site.absence or seen.absence
+    _record_owner(site, seen.ownership, is_copy=seen.is_copy)
+    site.ended_silence = ended_silence(context, site)
+    site.last_silence = silent_since(context) or site.last_silence
     if seen.verified is not None:
         _remember(context, site, active_site=seen.ownership.active_site, **identity_in(seen.verified))
 
@@ -149,9 +206,10 @@ def _record_claim(context: ReadOnlyContext, site: SiteStatus, report: ArchiveRep
     promotion.service = report.service
     promotion.problem = None
     promotion.lossless = report.ownership.is_lossless
+    promotion.is_unprotected = report.is_unprotected
     site.tx_id = report.tx_id
     site.epoch = report.ownership.epoch
-    _remember(context, site, active_site=site.site, **identity_in(report))
+    _remember(context, site, active_site=site.name, is_unnamed=site.site is None or None, **identity_in(report))
 
 
 def _activate(context: ReadOnlyContext, site: SiteStatus) -> None:
@@ -161,10 +219,10 @@ def _activate(context: ReadOnlyContext, site: SiteStatus) -> None:
     _remember(context, site, active_site=None, owned_service=site.promotion.service)
 
 
-def _record_owner(site: SiteStatus, ownership: Ownership) -> None:
+def _record_owner(site: SiteStatus, ownership: Ownership, *, is_copy: bool) -> None:
     site.epoch = ownership.epoch
     site.active_site = ownership.active_site
-    site.absence = ownership.owner.departure
+    site.absence = ownership.owner.departure or (Absence.COPIED if is_copy else None)
     site.active_site_recovering = ownership.awaits_service or None
 
 

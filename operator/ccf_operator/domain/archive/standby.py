@@ -12,10 +12,11 @@ from functools import partial
 
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.service_status import LedgerVersions
-from ccf_operator.api.site_status import Absence, Promotion
+from ccf_operator.api.site_status import Absence, Promotion, SiteStatus
 from ccf_operator.contract.archive import ArchiveReport, Ownership, Result, Task
+from ccf_operator.contract.site_signals import SILENCE
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
-from ccf_operator.domain.archive.pods import ArchivePod, archive_pod, failure_of, site_name
+from ccf_operator.domain.archive.pods import ArchivePod, archive_pod, failure_of, may_follow, site_name
 from ccf_operator.domain.archive.readiness import awaits_probe, image_problem, is_probed
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.volume_use import VolumeUse
@@ -41,7 +42,7 @@ def has_node_pods(context: ReadOnlyContext) -> bool:
 
 def standby_volumes(context: ReadOnlyContext) -> list[str]:
     """Return the names of the PVCs that follow the archive, one for each future node."""
-    if not context.status.is_standby or site_name(context) is None or context.observation.namespace_terminating:
+    if not context.status.is_standby or not may_follow(context) or context.observation.namespace_terminating:
         return []
     attempt = context.status.counters.next_attempt
     return [names.standby_volume(context.name, context.uid, attempt, index) for index in range(context.spec.nodes)]
@@ -70,16 +71,22 @@ def _follower(context: ReadOnlyContext, volume: str) -> ArchivePod:
 
 
 def promotion_pod(context: ReadOnlyContext) -> ArchivePod | None:
-    """Return the pod that claims the archive for a standby, while a promotion waits for it."""
-    promotion = context.status.promotion
-    if promotion is None or promotion.claimed_at is not None or site_name(context) is None:
+    """Return the pod that claims the archive, while a promotion waits for it."""
+    status = context.status
+    promotion = status.promotion
+    if promotion is None or promotion.claimed_at is not None or not may_follow(context):
         return None
-    attempt = context.status.counters.next_attempt
-    decision = context.status.decision(promotion.decision)
+    attempt = status.counters.next_attempt
     if promotion.aborted_by is not None:
         return archive_pod(context, Task.CLAIM, only_reads=True, attempt=attempt)
+    decision = status.decision(promotion.decision)
     fenced_at = promotion.fenced_at or (decision.at if decision is not None else None)
-    return archive_pod(context, Task.CLAIM, attempt=attempt, fenced_epoch=promotion.fenced_epoch, fenced_at=fenced_at)
+    epoch = promotion.fenced_epoch
+    if epoch is None and site_name(context) is None:  # Without a site, a pod writes only if it has an epoch to end.
+        epoch = context.site.epoch
+    describe = partial(archive_pod, context, Task.CLAIM, fenced_epoch=epoch, fenced_at=fenced_at)
+    # The claim for a serving ledger belongs to no attempt, so it does not stop the next archiver.
+    return describe(service=status.service.public_key) if status.is_unclaimed else describe(attempt=attempt)
 
 
 def finished_volumes(context: ReadOnlyContext, promotion: Promotion) -> dict[str, VolumeAnnotation]:
@@ -111,14 +118,18 @@ def standby_failure(context: ReadOnlyContext, one: ArchivePod) -> str | None:
     """Like `failure_of`, but an archive that allows no standby also counts."""
     if one.latest is None or (ownership := one.latest.ownership) is None:
         return host_problem(context, one) or failure_of(context, one)
-    if ownership.owner.name is None:
+    if context.status.promotion is not None:
+        return failure_of(context, one)
+    if ownership.owner.name is None and context.spec.standby:
         return "The active site's CCFArchive has no spec.site, so no standby can take over."
-    if one.latest.is_copy and context.status.promotion is None:
+    if None in (ownership.owner.name, site_name(context)):
+        return failure_of(context, one) or "This network runs no service until it takes the archive over."
+    if one.latest.is_copy:
         return "The location is a copy, to which the active site has not written. Correct spec.destination."
     return (
         failure_of(context, one)
         or name_conflict(ownership, site_name(context), context.uid)
-        or (describe_vacancy(ownership, context.uid) if context.status.promotion is None else None)
+        or describe_vacancy(ownership, context.uid)
     )
 
 
@@ -167,6 +178,13 @@ def silent_since(context: ReadOnlyContext) -> datetime | None:
     return reported_silence(working_reports(context))
 
 
+def ended_silence(context: ReadOnlyContext, site: SiteStatus) -> datetime | None:
+    """Return the start of the latest silence after which the active site's primary has confirmed a quorum."""
+    began = site.last_silence
+    confirmations = filter(None, (report.served_at for report in working_reports(context)))
+    return began if began is not None and any(at > began + SILENCE for at in confirmations) else site.ended_silence
+
+
 def reported_silence(reports: Iterable[ArchiveReport]) -> datetime | None:
     """Like `silent_since`, for these followers. One is enough, because a new one may not have read the heartbeat."""
     return max((report.silent_since for report in reports if report.silent_since), default=None)
@@ -193,7 +211,7 @@ def standby_reason(context: ReadOnlyContext) -> Reason:
         return Reason.AWAITING_TAKEOVER
     if reports := working_reports(context):
         return Reason.NOT_FOLLOWING if reported_silence(reports) else Reason.FOLLOWING
-    lacks_site = context.observation.archive is not None and site_name(context) is None
+    lacks_site = context.observation.archive is not None and not may_follow(context)
     is_failing = lacks_site or any(standby_failure(context, one) for one in followers(context).values())
     return Reason.NOT_FOLLOWING if is_failing else Reason.AWAITING_ARCHIVE
 

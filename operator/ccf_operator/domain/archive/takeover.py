@@ -6,6 +6,7 @@ fetches the archive if none reaches its end.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from datetime import timedelta
 
 from ccf_operator.api.site_status import Promotion
@@ -39,12 +40,23 @@ def local_volumes(context: ReadOnlyContext, promotion: Promotion) -> dict[str, V
     if promotion.claimed_at is None:
         return {}
     annotated = annotations_of(claim for claim in orphaned_claims(context) if not claim.deleting)
-    latest = max(annotated.values(), key=lambda it: it.recovery_count, default=None)
-    is_following = followers(context) and (context.spec.standby or promotion.lossless)
-    if latest is None or latest.backup is None or is_following:
-        continuing = (it for name, it in annotated.items() if _continues(context, promotion, name, it))
-        latest = max(continuing, key=lambda it: it.recovery_count, default=None)
-    return {name: it for name, it in annotated.items() if latest and it.service_key == latest.service_key}
+    latest = _latest(annotated.values())
+    if latest is None or latest.backup is None or not prefers_backup(context, promotion):
+        latest = _latest(ledger for name, ledger in annotated.items() if _continues(context, promotion, name, ledger))
+    if latest is None:
+        return {}
+    return {name: ledger for name, ledger in annotated.items() if ledger.service_key == latest.service_key}
+
+
+def _latest(ledgers: Iterable[VolumeAnnotation]) -> VolumeAnnotation | None:
+    return max(ledgers, key=lambda ledger: ledger.recovery_count, default=None)
+
+
+def prefers_backup(context: ReadOnlyContext, promotion: Promotion) -> bool:
+    """Return whether a restored backup is an administrator's choice. Otherwise, it is ranked like any other volume."""
+    if followers(context) and (context.spec.standby or promotion.lossless):
+        return False
+    return context.spec.restore is None or not context.spec.restore.wants_latest
 
 
 def _continues(context: ReadOnlyContext, promotion: Promotion, volume: str, ledger: VolumeAnnotation) -> bool:

@@ -6,8 +6,10 @@ from datetime import timedelta
 
 from ccf_operator.api.decision import RefusedDecision
 from ccf_operator.api.site_status import Absence, Promotion, SiteRole, SiteStatus
-from ccf_operator.domain.archive.pods import has_moved, location_digest, site_name
-from ccf_operator.domain.archive.standby import is_archive_damaged, silent_since
+from ccf_operator.domain.archive.failover_loss import describe_owner, possible_loss
+from ccf_operator.domain.archive.giving_way import is_stopped_copy
+from ccf_operator.domain.archive.pods import has_moved, location_digest, may_follow, site_name
+from ccf_operator.domain.archive.standby import ended_silence, is_archive_damaged
 from ccf_operator.domain.archive.takeover import has_stopped
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions.rulings import AbortPromotion, Promote, Ruling
@@ -19,20 +21,15 @@ TOKEN_PERIOD = timedelta(hours=6)
 """How often the token changes. The previous one stays valid."""
 
 TOO_LATE_TO_ABORT = "The archive already belongs to this site, so the takeover cannot be aborted."
-
-_ABSENCES = {
-    Absence.STOPPED: "has stopped archiving here",
-    Absence.SILENT: "has not been heard from recently, and may have left this location",
-    Absence.COPIED: "wrote this archive to another location, from which it was copied",
-}
+_NOT_A_STANDBY = "This network is not a standby. Create the decision at the site that must take over."
 
 
 def fail_over(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:
     """Return the ruling that takes the archive over from a fenced site, and a message."""
     site = context.status.archive
-    if site is None or site.role is SiteRole.ACTIVE:
-        raise RefusedDecision("This network is not a standby. Create the decision at the site that must take over.")
-    if (problem := _obstacle(context, site)) is not None:
+    if site is None:
+        raise RefusedDecision(_NOT_A_STANDBY)
+    if (problem := failover_obstacle(context, site)) is not None:
         raise RefusedDecision(problem)
     if decision.spec.token not in (tokens := _valid_tokens(context, site)):
         raise RefusedDecision(
@@ -47,18 +44,23 @@ def fail_over(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling,
     promotion = Promotion(
         decision=decision.name, from_site=site.active_site, fenced_epoch=site.epoch, fenced_at=decision.created_at
     )
-    return Promote(promotion), join_sentences(
-        f"Site {site_name(context)} takes over from site {site.active_site}.", *possible_loss(site)
-    )
+    subject = f"Site {site.site}" if site.site else "This network"
+    message = f"{subject} takes over from {describe_owner(site.active_site)}."
+    return Promote(promotion), join_sentences(message, *possible_loss(context))
 
 
-def _obstacle(context: ReadOnlyContext, site: SiteStatus) -> str | None:
-    if site.role not in (SiteRole.STANDBY, SiteRole.SUPERSEDED) or site.promotion is not None:
+def failover_obstacle(context: ReadOnlyContext, site: SiteStatus) -> str | None:
+    """Return why the site cannot take the archive over now, or None."""
+    if site.role is SiteRole.ACTIVE and site.unclaimed is None:
+        return _NOT_A_STANDBY
+    if site.promotion is not None:
         return "This site is already taking over."
-    if site_name(context) is None:
-        return "A failover requires a CCFArchive with spec.site."
-    if site.absence is Absence.MOVED or has_moved(context):
-        return "The archive has moved. Set spec.standby, and follow the archive at its new location first."
+    if context.observation.archive is None:
+        return "A failover requires a CCFArchive."
+    if not may_follow(context):
+        return "A standby requires a CCFArchive with spec.site."
+    if site.absence is Absence.MOVED or _has_other_destination(context, site):
+        return _describe_move(context, site)
     if is_archive_damaged(context):
         return (
             "The archive is damaged, or is not at this location. Correct that, or restore a new network with an "
@@ -66,25 +68,37 @@ def _obstacle(context: ReadOnlyContext, site: SiteStatus) -> str | None:
         )
     if site.epoch is None or site.active_site is None:
         return "The operator does not know which site owns the archive. See the network's status.message."
-    return None if has_stopped(context) else "The nodes of this site have not terminated yet."
+    runs_service = site.unclaimed is not None and context.status.service.public_key is not None
+    return None if runs_service or has_stopped(context) else "The nodes of this site have not terminated yet."
+
+
+def _has_other_destination(context: ReadOnlyContext, site: SiteStatus) -> bool:
+    return has_moved(context) if site.unclaimed is None else site.unclaimed.location != location_digest(context)
+
+
+def _describe_move(context: ReadOnlyContext, site: SiteStatus) -> str:
+    if site.unclaimed is not None or is_stopped_copy(context):
+        return "The archive has moved. Set spec.destination of the CCFArchive to its new location."
+    if site_name(context) is None:
+        return "The archive has moved. To take it over there, recreate this CCFNetwork and ignore its volumes."
+    return "The archive has moved. Set spec.standby, and follow the archive at its new location first."
 
 
 def failover_token(context: ReadOnlyContext, site: SiteStatus) -> str | None:
     """Return the token, or None if no failover is possible."""
-    return _valid_tokens(context, site)[0] if _obstacle(context, site) is None else None
+    return _valid_tokens(context, site)[0] if failover_obstacle(context, site) is None else None
 
 
 def _valid_tokens(context: ReadOnlyContext, site: SiteStatus) -> list[str]:
-    """Return the current token first. A token from a time of silence expires when the active site serves again."""
+    """Return the current token first. All tokens expire when the active site serves again after a silence."""
     situation = [context.uid, site.role, location_digest(context), site.epoch, context.status.counters.next_attempt]
     situation.append(site.absence)
-    silences = silent_since(context), None
+    if site.unclaimed is not None:
+        situation += [site.unclaimed.service, context.status.service.public_key]
+    silence = ended_silence(context, site)
+    returned = f"after {silence.timestamp():.0f}" if silence is not None else "None"
     current = int(context.now.timestamp() // TOKEN_PERIOD.total_seconds())
-    return [
-        f"failover-{digest([*situation, period, str(silence)], length=8)}"
-        for period in (current, current - 1)
-        for silence in silences
-    ]
+    return [f"failover-{digest([*situation, period, returned], length=8)}" for period in (current, current - 1)]
 
 
 def abort_token(context: ReadOnlyContext, promotion: Promotion) -> str | None:
@@ -107,22 +121,3 @@ def abort_failover(context: ReadOnlyContext, promotion: Promotion, decision: Dec
         "The operator stops claiming the archive, and then reads it. If the claim is already written, the failover "
         "continues. Keep the other site fenced until status.archive.role is Standby."
     )
-
-
-def possible_loss(site: SiteStatus) -> list[str]:
-    """Return what a failover may lose. The exact TxID is known only after the claim has stopped all uploads."""
-    end = site.tx_id if site.role is SiteRole.PROMOTING and site.tx_id else "the end of the archive"
-    if site.promotion is not None and site.promotion.from_site is None:
-        return [f"Any transactions that any site committed after {end} are lost."]
-    found = [f"Any transactions that site {site.active_site} committed after {end} are lost."]
-    if site.active_site_recovering:
-        found.append(
-            f"Site {site.active_site} has begun its own recovery. If the members opened that service, everything that "
-            "it committed is lost too."
-        )
-    if site.absence in _ABSENCES:
-        found.append(
-            f"Site {site.active_site} {_ABSENCES[site.absence]}. If it returns without this destination, it cannot "
-            "notice the failover, and can fork the ledger."
-        )
-    return found

@@ -1,22 +1,17 @@
-"""Builds the messages for a recovery that waits for its archive, and for a site that no longer owns the archive."""
+"""Builds the messages for a recovery that waits for its archive, and for a site that lacks its archive."""
 
 from __future__ import annotations
 
 from ccf_operator.api.decision import Action
 from ccf_operator.api.reasons import Reason
-from ccf_operator.api.required_action import ActionKind
 from ccf_operator.domain.archive.archiver import has_service_to_archive
-from ccf_operator.domain.archive.claim import describe_takeover
+from ccf_operator.domain.archive.reachability import WARN_AFTER, has_lost_bucket
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.nodes.termination import may_be_running
-from ccf_operator.domain.presentation.machine_advice import advise_on_machines
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
-    commands_for,
     decision_step,
     for_decision,
-    for_person,
     listed,
     optional,
 )
@@ -27,7 +22,7 @@ _RETRIES = Step("If you can, fix the cause. The operator retries automatically."
 def add_missing_archive(context: ReadOnlyContext, message: Message) -> Message:
     """Add a warning if the active site has lost its CCFArchive."""
     status = context.status
-    if status.archive is None or context.observation.archive is not None or not has_service_to_archive(status):
+    if not status.is_site or context.observation.archive is not None or not has_service_to_archive(status):
         return message
     if not context.spec.standby:
         return message.with_details("This site is closing its archive. Until then, a recovery needs an approval.")
@@ -36,20 +31,14 @@ def add_missing_archive(context: ReadOnlyContext, message: Message) -> Message:
     return message.with_details(problem).followed_by(optional(step))
 
 
-def superseded(context: ReadOnlyContext) -> Message:
-    site, commands = context.status.archive, commands_for(context)
-    assert site is not None
-    follow = commands.patch('{"spec": {"standby": true}}')
-    steps = [
-        Step("To make this site a standby on new volumes, run:", follow),
-        Step("If the archive's owner does not exist or is fenced, a Failover decision takes the archive over."),
-    ]
-    if running := [record for record in context.status.live_nodes() if may_be_running(record)]:
-        steps.append(Step("All nodes must terminate first. If they do not, continue below."))
-        steps += advise_on_machines(context, running)
-    advice = for_person(ActionKind.FIX_INPUTS, *steps, command=follow)
-    message = Message(describe_takeover(site)).with_advice(advice)
-    return message.with_details("This site stops its nodes, does not recover, and keeps its volumes.", _left(context))
+def describe_lost_bucket(context: ReadOnlyContext) -> str | None:
+    """Return a warning if a serving site has been without its bucket for a long time."""
+    if not has_lost_bucket(context):
+        return None
+    return (
+        f"This site has been unable to use its bucket for {WARN_AFTER.seconds // 60} minutes or more. Its next "
+        "recovery would wait for the bucket or for an approval. The status of the CCFArchive shows the cause."
+    )
 
 
 def awaiting_archive(context: ReadOnlyContext) -> Message:
@@ -74,9 +63,10 @@ def switching_over(context: ReadOnlyContext) -> Message:
         message = Message(f"The switchover to site {attempt.to_site} is blocked.").with_details(attempt.message)
         return message.with_advice(for_decision(Action.ABORT, _RETRIES, abort))
     message = Message(f"The operator is handing the complete ledger over to site {attempt.to_site}.")
-    return message.with_details(_left(context)).with_advice(optional(abort))
+    return message.with_details(describe_live_nodes(context)).with_advice(optional(abort))
 
 
-def _left(context: ReadOnlyContext) -> str | None:
+def describe_live_nodes(context: ReadOnlyContext) -> str | None:
+    """Name the nodes that have not terminated yet."""
     names = [record.name for record in context.status.live_nodes()]
     return f"{listed('Node', names)} may still be running." if names else None

@@ -7,6 +7,7 @@ most one of Reconciling and Stalled is True.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum
 
@@ -43,7 +44,7 @@ from ccf_operator.domain.nodes.scrubbing import (
     present_check,
     spare_checks,
 )
-from ccf_operator.domain.observation import Observation
+from ccf_operator.domain.observation import ClaimView, Observation
 from ccf_operator.domain.obstacles.services import (
     SERVICES_READY,
     are_services_checked,
@@ -52,6 +53,7 @@ from ccf_operator.domain.obstacles.services import (
     service_problems,
 )
 from ccf_operator.domain.obstacles.tracking import shorten
+from ccf_operator.domain.presentation.active_site_summary import describe_lost_bucket
 from ccf_operator.domain.presentation.durability_summary import DurabilityReason, summarize_durability
 from ccf_operator.domain.presentation.eviction_summary import summarize_evictions
 from ccf_operator.domain.presentation.image_summary import oldest_version
@@ -176,7 +178,8 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
     ConditionMeaning(
         ConditionType.RECOVERABLE,
         "Every node in the committed configuration has its volume. `VolumesDieWithClaims` warns that the reclaim "
-        "policy is Delete. `MembersCannotOpen` means that the constitution would not let the members "
+        "policy is Delete, and `ArchiveUnreachable` that a site's next recovery would wait for its bucket. "
+        "`MembersCannotOpen` means that the constitution would not let the members "
         "[open a recovered service](../operate/operator-member.md#keep-recovery-possible). "
         "`SecretNotAllowed` means that a recovery needs a [refused Secret](../concepts/security.md#restrict-secrets). "
         "The other reasons report damaged or incomplete ledgers, or "
@@ -187,6 +190,7 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
         _code_list(
             "VolumesPresent",
             "VolumesDieWithClaims",
+            Reason.ARCHIVE_UNREACHABLE,
             "LedgersDamaged",
             "LedgersIncomplete",
             MEMBERS_CANNOT_OPEN,
@@ -547,7 +551,7 @@ def _replace(context: ReadOnlyContext, node: NodeRecord) -> Step:
 def _refused_secrets(context: ReadOnlyContext) -> ConditionState | None:
     """Return a False condition if a recovery or a standby's promotion needs a Secret that is not allowed."""
     secrets = refused_for_ccf(context.observation, context.node_spec)
-    if context.status.archive is not None:  # A site must claim its archive.
+    if context.status.is_site:  # A site must claim its archive.
         secrets += refused_for_archive(context.observation)
     message = f"{describe_refused(secrets)} A recovery needs them. Allow them, or remove the references."
     return ConditionState(False, ObstacleReason.SECRET_NOT_ALLOWED, message) if secrets else None
@@ -585,6 +589,12 @@ def _recoverable(context: ReadOnlyContext, deletion: Deletion | None) -> Conditi
         return refused
     if (unchecked := summarize_unchecked(context)) is not None:
         return unchecked
+    return _recoverable_with_warning(context, claims)
+
+
+def _recoverable_with_warning(context: ReadOnlyContext, claims: Mapping[str, ClaimView | None]) -> ConditionState:
+    if (warning := describe_lost_bucket(context)) is not None:
+        return ConditionState(True, Reason.ARCHIVE_UNREACHABLE, warning)
     not_retained = sorted(volume for volume, claim in claims.items() if claim and claim.reclaim_policy == "Delete")
     if not_retained:
         return ConditionState(
@@ -593,4 +603,4 @@ def _recoverable(context: ReadOnlyContext, deletion: Deletion | None) -> Conditi
             f"The reclaim policy of {listed('volume', not_retained)} is Delete. If you delete such a PVC, its "
             "ledger is deleted too.",
         )
-    return ConditionState(True, "VolumesPresent", f"The ledger is stored on {counted(len(volumes), 'volume')}.")
+    return ConditionState(True, "VolumesPresent", f"The ledger is stored on {counted(len(claims), 'volume')}.")

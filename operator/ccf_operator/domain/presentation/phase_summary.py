@@ -31,6 +31,7 @@ from ccf_operator.domain.presentation import (
     recovery_summary,
     restore_summary,
     service_summary,
+    takeover_summary,
 )
 from ccf_operator.domain.presentation.crash_summary import add_crashes
 from ccf_operator.domain.presentation.fallbacks import describe_fallbacks
@@ -82,9 +83,11 @@ def with_obstacles(state: PhaseState, message: Message) -> Message:
     message = message.with_advice(advise_on_obstacles(context.status.obstacles, context.namespace))
     # These come last, because their steps would otherwise hide the advice for an obstacle.
     message = active_site_summary.add_missing_archive(context, replace(message, problem=problem))
+    message = message.with_details(active_site_summary.describe_lost_bucket(context))
     message = add_stall(state.facts, message)
     message = add_crashes(context, message)
-    return restore_summary.add_unrestored_backups(context, message)
+    message = restore_summary.add_unrestored_backups(context, message)
+    return takeover_summary.add_unclaimed_archive(context, message)
 
 
 def _describe_reason(state: PhaseState) -> Message:
@@ -188,7 +191,7 @@ def _describe_reason(state: PhaseState) -> Message:
         case Reason.HANDING_OVER | Reason.SWITCHOVER_BLOCKED:
             return active_site_summary.switching_over(context)
         case Reason.HANDED_OVER | Reason.SUPERSEDED:
-            return active_site_summary.superseded(context)
+            return takeover_summary.superseded(context)
 
         case Reason.NO_PRIMARY:
             return recovered_summary.no_primary(context)

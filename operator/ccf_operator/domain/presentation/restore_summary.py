@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
 from ccf_operator.api.decision import Action
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.restore_status import OrphanedVolumes, SearchResult
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.adoption.orphaned_volumes import service_without_volumes, step_after_ignoring
 from ccf_operator.domain.adoption.volume_scan import pods_possibly_running
 from ccf_operator.domain.backup_text import opening_warnings
@@ -46,12 +47,8 @@ def add_unrestored_backups(context: ReadOnlyContext, message: Message) -> Messag
     status = context.status
     if not status.volumes or context.observation.status.outdated is not None or status.outdated is not None:
         return message
-    if status.service.public_key is not None and (warnings := opening_warnings(status)):
-        check = "If you expect existing data, do not open this empty service. To restore a backup instead,"
-        message = message.with_details(*warnings).preceded_by(Step(f"{check} {_RECREATE}"))
-        if any(search.archive and search.result is SearchResult.FOUND for search in status.backup_searches or ()):
-            step = Step("If another site runs the archived service, recreate this network with spec.standby.")
-            message = message.preceded_by(step)
+    if status.service.public_key is not None and not status.is_superseded and (warnings := opening_warnings(status)):
+        message = message.with_details(*warnings).preceded_by(*_instead_of_opening(status))
     is_harmless = source_result(status) in (SearchResult.PENDING, SearchResult.EMPTY, SearchResult.OWN)
     is_in_approval = status.adopted is not None and status.adopted.backups  # The approval reports the change.
     if not is_restore_late(context) or is_harmless or is_in_approval:
@@ -60,6 +57,14 @@ def add_unrestored_backups(context: ReadOnlyContext, message: Message) -> Messag
     problem = "spec.restore has no effect, because it was added or changed after the network started."
     choice = "To keep this service, remove or correct spec.restore. To replace it and all its data with a backup,"
     return message.with_details(problem, *found).followed_by(optional(Step(f"{choice} {_RECREATE}")))
+
+
+def _instead_of_opening(status: NetworkStatus) -> Iterator[Step]:
+    if status.is_unclaimed:  # The failover takes the place of these steps.
+        return
+    if any(search.archive and search.result is SearchResult.FOUND for search in status.backup_searches or ()):
+        yield Step("If another site runs the archived service, recreate this network with spec.standby.")
+    yield Step(f"If you expect existing data, do not open this empty service. To restore a backup instead, {_RECREATE}")
 
 
 def status_outdated(context: ReadOnlyContext) -> Message:

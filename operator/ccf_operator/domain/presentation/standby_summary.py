@@ -7,7 +7,9 @@ from collections.abc import Iterator
 from ccf_operator.api.decision import Action
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
+from ccf_operator.api.site_status import SiteStatus
 from ccf_operator.api.status import StandbyColumns
+from ccf_operator.domain.archive.pods import may_follow
 from ccf_operator.domain.archive.standby import (
     describe_handover,
     describe_silence,
@@ -21,13 +23,14 @@ from ccf_operator.domain.archive.standby import (
 )
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation.message import Message, Step, commands_for, decision_step, for_person
+from ccf_operator.domain.presentation.takeover_summary import advise_failover, has_no_other_site
 
 
 def describe_standby(context: ReadOnlyContext, reason: Reason) -> Message:
     """Describe a standby, or its promotion until the recovery begins."""
     site = context.status.archive
     assert site is not None
-    if site.site is None:
+    if not may_follow(context):
         step = Step("Create a CCFArchive with this site's name, and with the destination of the active site.")
         message = Message("A standby needs a CCFArchive with spec.site.").with_details(*_ignored_settings(context))
         return message.with_advice(for_person(ActionKind.FIX_INPUTS, step))
@@ -47,6 +50,13 @@ def describe_standby(context: ReadOnlyContext, reason: Reason) -> Message:
             "same destination here. A missing heartbeat does not prove that the site is fenced."
         )
         return Message(describe_silence(site.active_site, since)).with_advice(for_person(ActionKind.FIX_INPUTS, step))
+    if reason is Reason.NOT_FOLLOWING and site.token is not None and has_no_other_site(site):
+        message = Message("This network waits to take the archive over.").with_details(next(_problems(context), None))
+        return message.with_advice(advise_failover(context, "To recover the service here, run:"))
+    return _describe_followers(context, site, reason)
+
+
+def _describe_followers(context: ReadOnlyContext, site: SiteStatus, reason: Reason) -> Message:
     if reason is Reason.PROMOTING:
         work = f"waiting for the volumes to reach {site.tx_id}" if site.tx_id else "claiming the archive"
         text = f"This site is taking over. The operator is {work}."

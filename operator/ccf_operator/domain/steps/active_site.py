@@ -11,15 +11,16 @@ from ccf_operator.domain.archive.claim import (
     archive_claim_hold,
     archive_claim_obstacle,
     archive_claim_pod,
-    describe_takeover,
     is_just_promoted,
     needs_archive_claim,
     owner_check_pod,
     updated_archive_claim,
 )
 from ccf_operator.domain.archive.fetching import fetch_failure, fetch_hold, fetch_pod, is_archive_better
+from ccf_operator.domain.archive.giving_way import describe_takeover
 from ccf_operator.domain.archive.leaving import closing_pod
-from ccf_operator.domain.archive.pods import ArchivePod, failure_of, site_name
+from ccf_operator.domain.archive.pods import failure_of, site_name
+from ccf_operator.domain.archive.standby import promotion_pod
 from ccf_operator.domain.archive.switchover import NEEDS_SITE, handover_hold, handover_pod, switchover_blocked
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import CreateClaim
@@ -112,8 +113,10 @@ def ensure_attempt_pods(draft: Draft) -> None:
     status = draft.status
     if status.is_standby:
         return
-    if (closing := closing_pod(draft)) is not None:
-        pods: list[ArchivePod | None] = [closing]
+    if status.is_unclaimed and status.promotion is not None:
+        pods = [promotion_pod(draft)]
+    elif (closing := closing_pod(draft)) is not None:
+        pods = [closing]
     elif status.attempt is None or draft.observation.archive is None:
         pods = [owner_check_pod(draft)]
     elif status.attempt.is_handing_over:

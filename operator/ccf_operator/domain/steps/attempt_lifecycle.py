@@ -209,7 +209,7 @@ def complete_attempt(draft: Draft) -> None:
     status.quorum = QuorumStatus()
     status.join_failures = None
     status.adopted = None
-    if status.archive is not None and status.archive.promotion is not None:
+    if status.archive is not None and status.archive.promotion is not None and not status.is_unclaimed:
         status.archive.promotion, status.archive.tx_id = None, winner.tx_id
     status.recoveries += 1
     candidate = next(c for c in attempt.candidates if c.volume == winner.volume)

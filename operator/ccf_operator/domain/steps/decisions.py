@@ -30,7 +30,7 @@ from ccf_operator.domain.nodes.join_interface import wanted_network_policy
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.phase.facts import Facts
 from ccf_operator.domain.steps import attempt_lifecycle
-from ccf_operator.domain.steps.site_role import change_site
+from ccf_operator.domain.steps.site_change import change_site
 from ccf_operator.domain.steps.status_repair import write_adoption
 from ccf_operator.domain.steps.summary import write_summary
 

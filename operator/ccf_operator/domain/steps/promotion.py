@@ -5,24 +5,27 @@ A promotion claims the archive, and adopts the volumes that `archive.takeover` c
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from ccf_operator.api.attempt_status import Start
 from ccf_operator.api.decision import DecisionState
 from ccf_operator.api.event_reasons import EventReason
-from ccf_operator.api.site_status import Absence, Promotion
-from ccf_operator.contract.archive import Ownership, Result
+from ccf_operator.api.service_status import HighWaterMark
+from ccf_operator.api.site_status import Promotion
+from ccf_operator.contract.archive import ArchiveReport, Ownership, Result
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
-from ccf_operator.domain.adoption.orphaned_volumes import adoption_of, orphaned_claims
-from ccf_operator.domain.archive.leaving import CLOSING_DEADLINE
+from ccf_operator.domain.adoption.orphaned_volumes import AdoptVolumes, adoption_of, orphaned_claims
+from ccf_operator.domain.archive.failover_loss import describe_owner, loss_after_claim, possible_loss
 from ccf_operator.domain.archive.pods import failure_of
 from ccf_operator.domain.archive.site_changes import Activated, Claimed, OwnerSeen, PromotionWithdrawn
 from ccf_operator.domain.archive.standby import promotion_pod
-from ccf_operator.domain.archive.takeover import local_volumes, volumes_to_recover
-from ccf_operator.domain.decisions.failover import TOO_LATE_TO_ABORT, abort_token, failover_token, possible_loss
+from ccf_operator.domain.archive.takeover import local_volumes, prefers_backup, volumes_to_recover
+from ccf_operator.domain.decisions.failover import TOO_LATE_TO_ABORT, abort_token, failover_token
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.recovery.tokens import numbered_token
 from ccf_operator.domain.sentences import join_sentences
-from ccf_operator.domain.steps.site_role import change_site
+from ccf_operator.domain.steps.site_change import change_site
 from ccf_operator.domain.steps.status_repair import write_adoption
 
 
@@ -30,10 +33,8 @@ def offer_failover(draft: Draft) -> None:
     """Show the token and the possible loss of a failover while one is possible, and the token that aborts it."""
     if (site := draft.status.archive) is None:
         return
-    if draft.status.is_superseded and (site.superseded_at is None or draft.now - site.superseded_at > CLOSING_DEADLINE):
-        site.absence = site.absence or Absence.SILENT  # No pod of this site reads the archive.
     site.token = failover_token(draft, site)
-    site.possible_loss = possible_loss(site) if site.token is not None else None
+    site.possible_loss = possible_loss(draft) if site.token is not None else None
     site.abort_token = abort_token(draft, site.promotion) if site.promotion is not None else None
 
 
@@ -55,16 +56,16 @@ def read_promotion_claim(draft: Draft) -> None:
     elif found is not None and report.result is Result.SUPERSEDED:
         yield_to_owner(draft, found)
     elif found is not None and report.result is Result.DONE:
+        draft.add(_promoted_event(draft, promotion, report, is_lossless=found.is_lossless))
         change_site(draft, Claimed(report))
-        _announce(draft, promotion.from_site, is_lossless=found.is_lossless)
 
 
-def _announce(draft: Draft, from_site: str | None, *, is_lossless: bool) -> None:
-    site = draft.site
-    loss = ["No transaction is lost."] if is_lossless else possible_loss(site)
-    source = f" from site {from_site}" if from_site else ""
-    message = f"Site {site.site} has taken over{source} at transaction {site.tx_id}."
-    draft.add(Event(EventReason.PROMOTED, join_sentences(message, *loss), warning=not is_lossless))
+def _promoted_event(draft: Draft, promotion: Promotion, report: ArchiveReport, *, is_lossless: bool) -> Event:
+    loss = ["No transaction is lost."] if is_lossless else possible_loss(draft)
+    subject = f"Site {draft.site.site}" if draft.site.site else "This network"
+    source = f" from {describe_owner(promotion.from_site)}" if promotion.from_site else ""
+    message = f"{subject} has taken over{source} at transaction {report.tx_id}."
+    return Event(EventReason.PROMOTED, join_sentences(message, *loss), warning=not is_lossless)
 
 
 def _settle_abort(draft: Draft, promotion: Promotion, found: Ownership | None) -> None:
@@ -123,10 +124,23 @@ def _adopt(draft: Draft, promotion: Promotion, volumes: dict[str, VolumeAnnotati
     (key,) = {annotation.service_key or "" for annotation in volumes.values()}
     claims = [draft.observation.claims[volume] for volume in volumes]
     adoption = adoption_of(draft, promotion.decision or "Switchover", key, claims, volumes)
+    adoption.adopted.possible_loss = loss_after_claim(draft, promotion, key)
+    if not prefers_backup(draft, promotion):
+        adoption.adopted.backups = None
     if local_volumes(draft, promotion):
+        if key == promotion.service:
+            adoption = _with_archived_end(draft, adoption, key)
         draft.site.tx_id = None  # They may reach further than the archive.
-    adoption.adopted.possible_loss = [] if promotion.lossless else possible_loss(draft.site)
     write_adoption(draft, adoption)
     status.ignored += [claim.uid for claim in orphaned_claims(draft)]
     if identity is not None and identity.fingerprint is not None:  # It is from when this site was last active.
         status.ignored.append(identity.fingerprint)
+
+
+def _with_archived_end(draft: Draft, adoption: AdoptVolumes, service: str) -> AdoptVolumes:
+    """Raise the high-water mark, so that older volumes need an approval even if the archive cannot be read again."""
+    end = draft.site.tx_id
+    mark = adoption.high_water_mark
+    if end is None or (mark is not None and mark.tx_id >= end):
+        return adoption
+    return replace(adoption, high_water_mark=HighWaterMark(tx_id=end, service=service, seen_at=draft.now))

@@ -25,7 +25,8 @@ from ccf_operator.domain.steps.promotion import (
     withdraw_promotion,
     yield_to_owner,
 )
-from ccf_operator.domain.steps.site_role import change_site, recall_role
+from ccf_operator.domain.steps.site_change import change_site
+from ccf_operator.domain.steps.site_role import recall_role
 from ccf_operator.domain.steps.status_repair import reset_status
 
 LAST_REQUEST = timedelta(seconds=30)

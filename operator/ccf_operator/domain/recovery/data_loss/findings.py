@@ -30,6 +30,7 @@ class LossKind(StrEnum):
     COMMITTED_SINCE = "CommittedSince"
     BELOW_ARCHIVE = "BelowArchive"
     LATER_SERVICE_ARCHIVED = "LaterServiceArchived"
+    ORIGINAL_CAN_OPEN = "OriginalCanOpen"
 
 
 class DiskDoubt(StrEnum):
@@ -197,6 +198,15 @@ class LaterServiceArchived:
     service: str
 
 
+@dataclass(frozen=True)
+class OriginalCanOpen:
+    """Nothing reliably stops the network from which a ledger that ends at `end` was restored."""
+
+    kind: ClassVar = LossKind.ORIGINAL_CAN_OPEN
+    end: TxID
+    lacks_conditional_writes: bool
+
+
 LossFinding = (
     NothingRecovered
     | TooFewLedgers
@@ -212,6 +222,7 @@ LossFinding = (
     | CommittedSince
     | BelowArchive
     | LaterServiceArchived
+    | OriginalCanOpen
 )
 
 

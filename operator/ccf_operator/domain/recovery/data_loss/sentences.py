@@ -22,6 +22,7 @@ from ccf_operator.domain.recovery.data_loss.findings import (
     LossAssessment,
     LossFinding,
     NothingRecovered,
+    OriginalCanOpen,
     PriorNetworkOpened,
     TooFewLedgers,
 )
@@ -73,6 +74,8 @@ def describe_finding(finding: LossFinding) -> str:
             return f"The archive has committed transactions up to {archived}, which the best ledger does not reach."
         case LaterServiceArchived(service):
             return f"The archive has a later service ({service[:8]}), whose transactions this recovery lacks."
+        case OriginalCanOpen():
+            return _describe_original(finding)
         case BeyondPinned(volume, reaches, pinned, end):
             return f"The ledger on volume {volume} reaches {reaches}, but the pinned volume {pinned} ends at {end}."
         case LaterServiceLost(detail):
@@ -92,6 +95,16 @@ def describe_finding(finding: LossFinding) -> str:
                 "The old service returned. The recovered service lacks anything that the old one committed after "
                 f"{beyond}. The operator has seen {what}."
             )
+
+
+def _describe_original(found: OriginalCanOpen) -> str:
+    cause = "This recovery does not take over an archive of the original network."
+    if found.lacks_conditional_writes:
+        cause = "The storage has no conditional writes, so a late upload can erase this takeover."
+    return (
+        f"{cause} If it still exists, the original network can still open its service, which forks the ledger. "
+        f"Everything that it or a replacement has committed after {found.end}, in any service, is lost here."
+    )
 
 
 def _describe_shortage(found: TooFewLedgers) -> str:

@@ -1,0 +1,111 @@
+"""Builds the messages that lead a network to the failover, if another network owns its archive."""
+
+from __future__ import annotations
+
+from ccf_operator.api.decision import Action
+from ccf_operator.api.reasons import Reason
+from ccf_operator.api.required_action import ActionKind
+from ccf_operator.api.site_status import UNNAMED_SITE, SiteStatus
+from ccf_operator.domain.archive.giving_way import describe_takeover, is_stopped_copy
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.decisions.failover import failover_obstacle
+from ccf_operator.domain.nodes.termination import may_be_running
+from ccf_operator.domain.presentation.active_site_summary import describe_live_nodes
+from ccf_operator.domain.presentation.machine_advice import advise_on_machines
+from ccf_operator.domain.presentation.message import Message, Step, commands_for, for_decision, for_person, optional
+from ccf_operator.domain.sentences import join_sentences
+
+_ONLY_IF_FENCED = "Continue only if the CCF nodes of the archive's owner have stopped and cannot restart."
+_OTHER_PREFIX = "set spec.destination.prefix of the CCFArchive to an unused prefix"
+
+
+def failover_step(context: ReadOnlyContext, text: str) -> Step:
+    """Return the step that takes the archive over, or the reason why that is not possible now."""
+    site, commands = context.site, commands_for(context)
+    if site.token is None or site.active_site is None:
+        return Step(join_sentences("A failover is not possible now.", failover_obstacle(context, site)))
+    return Step(
+        f"{_ONLY_IF_FENCED} {text}",
+        commands.plugin("failover", "--fenced-site", site.active_site),
+        commands.decide(Action.FAILOVER, site.token, fenced_site=site.active_site),
+    )
+
+
+def advise_failover(context: ReadOnlyContext, text: str, *alternatives: Step) -> Message:
+    """Return advice whose required action is the failover."""
+    step = failover_step(context, text)
+    if step.command is None:
+        return for_person(ActionKind.FIX_INPUTS, step, *alternatives)
+    return for_decision(Action.FAILOVER, step, *alternatives)
+
+
+def superseded(context: ReadOnlyContext) -> Message:
+    """Describe a network that has stopped, because it was replaced or because it is a copy of the archive's owner."""
+    site = context.site
+    message = Message(describe_takeover(site))
+    if site.promotion is not None:
+        advice = optional(Step("The takeover continues automatically."))
+    else:
+        replaces_owner = is_stopped_copy(context) and has_no_other_site(site)
+        advice = _advise_copy(context) if replaces_owner else _advise_replaced(context)
+        message = message.with_details("This site stops its nodes, does not recover, and keeps its volumes.")
+    if running := [record for record in context.status.live_nodes() if may_be_running(record)]:
+        wait = Step("All nodes must terminate first. If they do not, continue below.")
+        advice = advice.followed_by(for_person(ActionKind.FIX_INPUTS, wait, *advise_on_machines(context, running)))
+    return message.with_details(describe_live_nodes(context)).with_advice(advice)
+
+
+def has_no_other_site(site: SiteStatus) -> bool:
+    """Return whether this network can only replace the archive's owner, because they are not two named sites."""
+    return site.site is None or site.active_site in (site.site, UNNAMED_SITE)
+
+
+def _advise_copy(context: ReadOnlyContext) -> Message:
+    return advise_failover(
+        context,
+        "To take the archive over and recover the service here, run:",
+        Step(f"If this is a test copy of a network that still runs, {_OTHER_PREFIX} instead."),
+    )
+
+
+def _advise_replaced(context: ReadOnlyContext) -> Message:
+    take_back = failover_step(context, "If that network is lost, take the archive over:")
+    if not context.status.is_site:
+        keep = Step("If the service runs elsewhere, leave this network stopped, or delete it.")
+        return for_person(ActionKind.FIX_INPUTS, keep, take_back)
+    follow = commands_for(context).patch('{"spec": {"standby": true}}')
+    stand_by = Step("To make this site a standby on new volumes, run:", follow)
+    return for_person(ActionKind.FIX_INPUTS, stand_by, take_back, command=follow)
+
+
+def add_unclaimed_archive(context: ReadOnlyContext, message: Message) -> Message:
+    """Add the choice of a network that runs although another one owns its archive."""
+    site = context.status.archive
+    if site is None or site.unclaimed is None or context.status.outdated is not None:
+        return message
+    if context.status.service.opened_at is None:
+        problem = f"The archive has the ledger of service {site.unclaimed.service[:8]} up to {site.unclaimed.tx_id}."
+        return _advise_empty(context).followed_by(message).with_details(message.problem, problem)
+    message = message.with_details(
+        "Nothing is archived, because the network from which this one was restored still owns the archive. If that "
+        "network returns, this one stops."
+    )
+    if site.promotion is None:
+        advice = advise_failover(context, "To keep this ledger and take the archive over, run:")
+        attempt = context.status.attempt
+        if attempt is not None and attempt.reason is Reason.ARCHIVE_UNREACHABLE:  # A failover is safer than a waiver.
+            return advice.followed_by(message).with_details(message.problem)
+        return message.followed_by(advice)
+    if site.promotion.problem is None:
+        return message.with_details("The operator is claiming the archive.")
+    repair = Step("Make sure that this site can reach the bucket and may write to it. The operator retries.")
+    return message.with_details(site.promotion.problem).followed_by(for_person(ActionKind.FIX_INPUTS, repair))
+
+
+def _advise_empty(context: ReadOnlyContext) -> Message:
+    return advise_failover(
+        context,
+        "To recover the archived service here instead of a new one, run:",
+        Step("If another site runs the archived service, recreate this network with spec.standby."),
+        Step(f"Only if you want a new, empty service, {_OTHER_PREFIX} and continue below."),
+    )

@@ -1,0 +1,58 @@
+"""Steps for the tests in which a new cluster replaces a lost one."""
+
+from copy import deepcopy
+from functools import cache
+
+from unit.simulation.bucket_model import Connection
+from unit.simulation.site_history import active_site
+from unit.simulation.site_objects import back_up, restore
+from unit.simulation.site_steps import commit, run
+
+_active_site = cache(active_site)
+
+
+def original(name):
+    """Return a network whose archive reaches further than the backup of its cluster, that backup, and its ledger."""
+    site = deepcopy(_active_site(name, 1))
+    last_night = back_up(site)
+    return site, last_night, commit(site)
+
+
+def new_cluster(old, backup):
+    """Restore a backup into a second cluster that uses the same bucket."""
+    new = deepcopy(old, {id(old.bucket): old.bucket})
+    new.ccf.written += 10**5
+    restore(new, backup, with_status=False)
+    return new
+
+
+def decide(site, reason):
+    """Make the decision that the status asks for with this reason."""
+    assert run(site).status.reason == reason, site.status.message
+    site.make_requested_decision()
+    return run(run(site), after=50)
+
+
+def take_over(site):
+    """Create the Failover decision that the status names."""
+    owner = site.status.archive.active_site
+    assert f"--fenced-site {owner}" in site.status.next_step, site.status.next_step
+    site.fail_over(owner)
+    return run(run(site), after=30)
+
+
+def open_without_bucket(site):
+    """Open the service of restored volumes while the bucket is unreachable."""
+    site.connection.is_down = True
+    decide(site, "VolumesFound")
+    if site.name is not None:
+        decide(site, "ArchiveUnreachable")
+    decide(site, "ApprovalRequired")
+    site.accept()
+    site.submit_shares()
+    commit(run(site))
+    return site
+
+
+def head_of(site):
+    return Connection(site.bucket).open_log().refresh()

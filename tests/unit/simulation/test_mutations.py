@@ -2115,6 +2115,44 @@ MUTATIONS = (
         UnitTest("simulation.test_restore_drill", "test_later_network_cannot_adopt_the_copy"),
     ),
     Mutation(
+        41,
+        "an unclaimed service ignores that its original serves again",
+        "domain.archive.unclaimed.is_dormant_original",
+        lambda *_: True,
+        UnitTest(
+            "simulation.test_unclaimed_service",
+            "test_rival_stops_the_service",
+            {"rival": "confirms a quorum", "is_read_first": True},
+        ),
+    ),
+    Mutation(
+        41,
+        "a lost original stops the service that has replaced it",
+        "domain.archive.unclaimed.may_run_unclaimed",
+        lambda *_: False,
+        UnitTest("simulation.test_unclaimed_service", "test_service_keeps_serving_after_its_status_is_lost"),
+    ),
+    Mutation(
+        42,
+        "a copy opens at a new prefix without a warning",
+        "domain.recovery.data_loss.assessment.find_unstopped_original",
+        lambda *_: (),
+        UnitTest(
+            "simulation.test_single_site",
+            "test_restore_to_a_new_prefix_warns_that_the_original_can_still_open",
+            {"name": None, "was_applied_again": False},
+        ),
+    ),
+    Mutation(
+        42,
+        "a takeover forgets the end of the archive",
+        "domain.steps.promotion.with_archived_end",
+        lambda _draft, adoption, _service: adoption,
+        UnitTest(
+            "simulation.test_single_site", "test_older_disks_need_an_approval_if_the_bucket_fails_after_the_claim"
+        ),
+    ),
+    Mutation(
         38,
         "a node is replaced although only the operator has lost it",
         "domain.quorum.unheard_by_primary.is_lost",

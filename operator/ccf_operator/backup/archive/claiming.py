@@ -35,14 +35,17 @@ def claim(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport:
             return read_owner(order, log)
         return hold_claim(order, log) or write_claim(order, log)
     except rules.Superseded as error:
-        return _describe_other_owner(order, log, error)
+        return _with_signs_of_life(order, log, describe_error(error, log.head))
     except (StoreFailed, ValueError) as error:
         return describe_error(error, log.head)
 
 
 def read_owner(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport:
-    """Report the end of the archive, and write nothing. Raises Refused if another network owns it."""
-    rules.check_owner(log.refresh(), order)
+    """Report the end of the archive, and write nothing. Raises Refused if the order's service must not run."""
+    head = log.refresh()
+    if order.service is None:  # A network without a service cannot be superseded.
+        return _with_signs_of_life(order, log, _describe_end(order, log))
+    rules.check_owner(head, order)
     return _describe_end(order, log)
 
 
@@ -81,11 +84,10 @@ def _describe_end(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport:
     return report
 
 
-def _describe_other_owner(order: ArchiveOrder, log: ArchiveLog, error: rules.Superseded) -> ArchiveReport:
-    """Report the owner with its signs of life. A failure to read those must not hide the owner."""
-    head = log.head
-    assert head is not None
-    report = describe_error(error, head)
+def _with_signs_of_life(order: ArchiveOrder, log: ArchiveLog, report: ArchiveReport) -> ArchiveReport:
+    """Add when and where the owner was last active. A failure to read that must not hide the owner."""
+    if (head := log.head) is None:
+        return report
     with suppress(StoreFailed):
         heartbeat = log.signals.read(Heartbeat)
         report.is_copy = is_copy(heartbeat, order) or None

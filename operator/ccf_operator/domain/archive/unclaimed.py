@@ -46,8 +46,6 @@ def unclaimed_original(context: ReadOnlyContext) -> Original | None:
 def may_run_unclaimed(context: ReadOnlyContext, report: ArchiveReport) -> bool:
     """Return whether the network may continue although this report shows another owner."""
     status = context.status
-    if status.service.opened_at is None:
-        return True
     if not is_dormant_original(context, report):
         return False
     if status.copied_from is None:

@@ -41,7 +41,9 @@ class Runbook(StrEnum):
     BACKUP_OVERDUE = "backup-overdue.md"
     CERTIFICATES_EXPIRING = "certificates-expiring.md"
     CLIENTS_FAILING = "clients-failing.md"
+    CLUSTER_LOST = "cluster-lost.md"
     DRILL_LEFT_BEHIND = "drill-left-behind.md"
+    FAILOVER = "failover.md"
     LEDGER_DAMAGED = "ledger-damaged.md"
     LEDGER_NOT_SYNCED = "ledger-not-synced.md"
     PODS_UNPROTECTED = "pods-unprotected.md"
@@ -580,15 +582,15 @@ MEANINGS: tuple[Meaning, ...] = (
         Health.PERSON,
         "A switchover has handed the service over to another site.",
         "Set `spec.standby` to follow that site.",
-        runbook=Runbook.ARCHIVE_AND_FAILOVER,
+        runbook=Runbook.FAILOVER,
     ),
     Meaning(
         Reason.SUPERSEDED,
         (Phase.BLOCKED,),
         Health.PERSON,
         "Another site owns the archive. This site stops its nodes, does not recover, and keeps its volumes.",
-        "Set `spec.standby` to follow that site.",
-        runbook=Runbook.ARCHIVE_AND_FAILOVER,
+        "If this network replaces a lost one, fail over. Otherwise, delete it, or set `spec.standby` to follow.",
+        runbook=Runbook.CLUSTER_LOST,
     ),
     Meaning(
         Reason.VOLUMES_TAKEN,

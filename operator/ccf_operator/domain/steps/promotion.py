@@ -129,7 +129,7 @@ def _adopt(draft: Draft, promotion: Promotion, volumes: dict[str, VolumeAnnotati
         adoption.adopted.backups = None
     if local_volumes(draft, promotion):
         if key == promotion.service:
-            adoption = _with_archived_end(draft, adoption, key)
+            adoption = with_archived_end(draft, adoption, key)
         draft.site.tx_id = None  # They may reach further than the archive.
     write_adoption(draft, adoption)
     status.ignored += [claim.uid for claim in orphaned_claims(draft)]
@@ -137,7 +137,7 @@ def _adopt(draft: Draft, promotion: Promotion, volumes: dict[str, VolumeAnnotati
         status.ignored.append(identity.fingerprint)
 
 
-def _with_archived_end(draft: Draft, adoption: AdoptVolumes, service: str) -> AdoptVolumes:
+def with_archived_end(draft: Draft, adoption: AdoptVolumes, service: str) -> AdoptVolumes:
     """Raise the high-water mark, so that older volumes need an approval even if the archive cannot be read again."""
     end = draft.site.tx_id
     mark = adoption.high_water_mark

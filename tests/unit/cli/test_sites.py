@@ -81,11 +81,12 @@ def sites(monkeypatch):
 
 
 def test_failover_states_the_loss_and_prints_the_claimed_end(sites, capsys):
-    [loss] = sites["west"].status.archive.possible_loss
+    losses = sites["west"].status.archive.possible_loss
     assert run([*FAILOVER, "east", "--context=west", "--yes", "-o", "json"]) == Exit.DONE
     output = capsys.readouterr()
     assert json.loads(output.out)["txID"] == str(sites["west"].status.archive.tx_id)
-    assert loss in " ".join(output.err.partition("Created")[0].split())
+    shown = " ".join(output.err.partition("Created")[0].split())
+    assert [loss in shown for loss in losses] == [True, True]
 
 
 def test_failover_and_check_warn_of_a_standby_whose_image_is_not_proven(sites, capsys):

@@ -36,7 +36,7 @@ def decide(site, reason):
 def take_over(site):
     """Create the Failover decision that the status names."""
     owner = site.status.archive.active_site
-    assert f"--fenced-site {owner}" in site.status.next_step, site.status.next_step
+    assert "Failover" in site.status.next_step, site.status.next_step
     site.fail_over(owner)
     return run(run(site), after=30)
 

@@ -69,7 +69,9 @@ def _advise_copy(context: ReadOnlyContext) -> Message:
 
 
 def _advise_replaced(context: ReadOnlyContext) -> Message:
-    take_back = failover_step(context, "If that network is lost, take the archive over:")
+    take_back = Step("If the archive's owner does not exist or is fenced, a Failover decision takes the archive over.")
+    if is_stopped_copy(context):  # A network that was replaced gets no command to paste, because its successor runs.
+        take_back = failover_step(context, "If that site is lost, take the archive over:")
     if not context.status.is_site:
         keep = Step("If the service runs elsewhere, leave this network stopped, or delete it.")
         return for_person(ActionKind.FIX_INPUTS, keep, take_back)

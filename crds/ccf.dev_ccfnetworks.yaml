@@ -6090,6 +6090,9 @@ spec:
                       isUnnamed:
                         description: Internal.
                         type: boolean
+                      stoppedCopy:
+                        description: Internal.
+                        type: string
                       original:
                         description: Internal.
                         type: object

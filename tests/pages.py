@@ -54,7 +54,7 @@ def _blocks(page: str, source: str) -> Iterator[Block]:
     for number, line in lines:
         if line.startswith("#"):
             section = line.lstrip("#").strip()
-        elif mark := _MARK.match(line):
+        elif mark := _MARK.match(line.lstrip()):
             if mark[1] == "run by":
                 runner = mark[2]
             else:

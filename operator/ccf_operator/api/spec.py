@@ -350,13 +350,13 @@ class Restore(ApiModel):
     @property
     def may_create(self) -> bool:
         """Whether an empty location starts a new service."""
-        names_data = self.backup is not None or (self.archive is not None and self.archive.tx_id is not None)
-        return self.if_empty == "Create" and not names_data and self.source.volume_snapshot is None
+        return self.if_empty == "Create" and self.wants_latest
 
     @property
     def wants_latest(self) -> bool:
         """Whether the restore stands for the latest ledger, and not for a point that an administrator has chosen."""
-        return self.may_create or (self.archive is not None and self.archive.tx_id is None)
+        names_data = self.backup is not None or (self.archive is not None and self.archive.tx_id is not None)
+        return not names_data and self.source.volume_snapshot is None
 
 
 class Certificates(ApiModel):

@@ -54,6 +54,12 @@ def test_service_keeps_serving_after_its_status_is_lost():
     assert new.status.archive.token is not None
 
 
+def test_service_keeps_serving_when_it_gets_a_site_name():
+    _, new = restored(None)
+    repair(new).archive.spec.site = "north"
+    assert repair(new).leader() is not None
+
+
 def test_failover_keeps_the_ledger_of_a_service_that_has_crashed_since():
     _, new = restored(lost_cluster="finished a recovery")
     ledger = list(repair(new).leader().log)

@@ -69,6 +69,15 @@ def _belongs_to_network(network_uid: str, claim: ClaimView) -> bool:
     )
 
 
+def has_restored_status(context: ReadOnlyContext) -> bool:
+    """Return whether the status was restored from another CCFNetwork, together with copies of that network's PVCs."""
+    recorded = {volume.name: volume.uid for volume in context.status.volumes}
+    replaced = (
+        claim for name, claim in context.observation.claims.items() if recorded.get(name, claim.uid) != claim.uid
+    )
+    return any(ledger.network_uid not in (None, context.uid) for ledger in annotations_of(replaced).values())
+
+
 def has_started_network(status: NetworkStatus) -> bool:
     """Return whether this network has planned its first node or has adopted the volumes of an earlier network."""
     return bool(status.volumes) or status.service.public_key is not None

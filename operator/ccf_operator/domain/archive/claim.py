@@ -93,7 +93,7 @@ def owner_check_pod(context: ReadOnlyContext) -> ArchivePod | None:
         return None
     if status.service.opened_at is None:
         return _first_check_pod(context)
-    is_down = site_name(context) is not None and status.quorum.verdict in (Verdict.SUSPECTED, Verdict.LOST)
+    is_down = status.quorum.verdict in (Verdict.SUSPECTED, Verdict.LOST)
     if not is_down and current_memory(context).original is None:
         return None
     return _repeated(context, archive_pod(context, Task.CLAIM, only_reads=True, service=status.service.public_key))

@@ -28,7 +28,10 @@ def possible_loss(context: ReadOnlyContext) -> list[str]:
         return [archived, *_unarchived_loss(site, None), *_fork_risks(site)]
     found = [*_unarchived_loss(site, None), *_fork_risks(site)]
     if service.public_key is not None:
-        found.append(f"The new service {service.public_key[:8]}, which has not been opened, is discarded.")
+        found.append(
+            f"The new service {service.public_key[:8]} is discarded. If the members open it in the meantime, "
+            "everything that it commits is lost."
+        )
     return found
 
 
@@ -84,7 +87,10 @@ def _local_branches(context: ReadOnlyContext, *, kept: str | None) -> Iterator[s
 def _fork_risks(site: SiteStatus) -> Iterator[str]:
     yield "A site that has left this location cannot notice the failover, and can fork the ledger."
     if site.active_site == UNNAMED_SITE:
-        yield "A network without a site also recovers if it returns while its bucket is unreadable or empty."
+        yield (
+            "The operator cannot check that a network without a site is fenced. If it still serves, this failover "
+            "stops it. If it returns while its bucket is unreadable or empty, it recovers."
+        )
     yield from _known_absence(site)
 
 

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.site_status import UNNAMED_SITE, SiteStatus
 from ccf_operator.contract.archive import ArchiveReport, Result
 from ccf_operator.domain.archive.claim import archive_claim_obstacle, archive_claim_pod
+from ccf_operator.domain.archive.memory import current_memory
 from ccf_operator.domain.archive.pods import final_report, location_of, may_follow, site_name
 from ccf_operator.domain.archive.site_changes import GaveWay
 from ccf_operator.domain.archive.unclaimed import may_run_unclaimed
@@ -36,7 +38,8 @@ def _obeys(context: ReadOnlyContext, report: ArchiveReport) -> bool:
     status = context.status
     if may_run_unclaimed(context, report):
         return False
-    if status.archive is not None or site_name(context) is not None or status.attempt is not None:
+    is_down = status.attempt is not None or status.quorum.verdict is Verdict.LOST
+    if status.archive is not None or site_name(context) is not None or is_down:
         return True
     # A serving network without a site stops only if the archive was its own.
     return not {context.uid, *(status.service.inherited_from or ())}.isdisjoint(report.former_owners)
@@ -44,8 +47,13 @@ def _obeys(context: ReadOnlyContext, report: ArchiveReport) -> bool:
 
 def is_stopped_copy(context: ReadOnlyContext) -> bool:
     """Return whether the network gave way only because its volumes were restored. It has never run their service."""
+    return context.status.is_superseded and current_memory(context).stopped_copy == context.uid
+
+
+def may_leave_archive(context: ReadOnlyContext) -> bool:
+    """Return whether a stopped copy may continue at another destination, where its approval warns of a fork."""
     status = context.status
-    return status.is_superseded and status.copied_from is not None and context.site.superseded_at is not None
+    return is_stopped_copy(context) and status.copied_from is not None and status.promotion is None
 
 
 def _prefers_successor(context: ReadOnlyContext, report: ArchiveReport) -> bool:

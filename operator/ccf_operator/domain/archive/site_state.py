@@ -9,6 +9,7 @@ from typing import Any
 
 from ccf_operator.api.site_status import Absence, ArchiveMemory, Promotion, SiteRole, SiteStatus, UnclaimedArchive
 from ccf_operator.contract.archive import ArchiveReport, Ownership, Result
+from ccf_operator.domain.adoption.orphaned_volumes import has_restored_status
 from ccf_operator.domain.archive.memory import (
     after_rollback,
     current_memory,
@@ -147,7 +148,12 @@ def _superseded(
         site.promotion = Promotion()
     if _precedes_volumes(context, memory, found):
         site = _remembering(context, site, owned_service=report.service)
-    return _remembering(context, site, active_site=found.active_site, others=[], original=None, **identity_in(report))
+    site = _remembering(context, site, stopped_copy=context.uid if _is_copy(context) else None, original=None)
+    return _remembering(context, site, active_site=found.active_site, others=[], **identity_in(report))
+
+
+def _is_copy(context: ReadOnlyContext) -> bool:
+    return context.status.copied_from is not None or has_restored_status(context)
 
 
 def _precedes_volumes(context: ReadOnlyContext, memory: ArchiveMemory, found: Ownership) -> bool:

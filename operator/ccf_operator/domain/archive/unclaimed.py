@@ -60,9 +60,11 @@ def is_dormant_original(context: ReadOnlyContext, report: ArchiveReport) -> bool
     found = report.ownership
     if original is None or found is None or found.handed_to is not None:
         return False
-    if (found.owner.uid, found.active_site) != (original.uid, context.site.name):
+    if found.owner.uid != original.uid:
         return False
-    if original.epoch is not None and found.epoch > original.epoch:
+    # The names are compared only the first time, because this network can get a site name later.
+    is_same_claim = found.active_site == context.site.name if original.epoch is None else found.epoch <= original.epoch
+    if not is_same_claim:
         return False
     signs_of_life = filter(None, (report.claimed_at, report.served_at))
     return all(at <= original.replaced_at + CLOCK_SKEW for at in signs_of_life)

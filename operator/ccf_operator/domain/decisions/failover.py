@@ -6,8 +6,9 @@ from datetime import timedelta
 
 from ccf_operator.api.decision import RefusedDecision
 from ccf_operator.api.site_status import Absence, Promotion, SiteRole, SiteStatus
+from ccf_operator.ccf.states import ServiceState
 from ccf_operator.domain.archive.failover_loss import describe_owner, possible_loss
-from ccf_operator.domain.archive.giving_way import is_stopped_copy
+from ccf_operator.domain.archive.giving_way import may_leave_archive
 from ccf_operator.domain.archive.pods import has_moved, location_digest, may_follow, site_name
 from ccf_operator.domain.archive.standby import ended_silence, is_archive_damaged
 from ccf_operator.domain.archive.takeover import has_stopped
@@ -68,8 +69,16 @@ def failover_obstacle(context: ReadOnlyContext, site: SiteStatus) -> str | None:
         )
     if site.epoch is None or site.active_site is None:
         return "The operator does not know which site owns the archive. See the network's status.message."
-    runs_service = site.unclaimed is not None and context.status.service.public_key is not None
-    return None if runs_service or has_stopped(context) else "The nodes of this site have not terminated yet."
+    return _node_obstacle(context)
+
+
+def _node_obstacle(context: ReadOnlyContext) -> str | None:
+    status = context.status
+    if not status.is_unclaimed or status.service.public_key is None:
+        return None if has_stopped(context) else "The nodes of this site have not terminated yet."
+    answers = filter(None, map(context.answers, status.live_nodes()))
+    is_open = any(answer.network and answer.network.service_status == ServiceState.OPEN for answer in answers)
+    return "The members have just opened the new service." if is_open and status.service.opened_at is None else None
 
 
 def _has_other_destination(context: ReadOnlyContext, site: SiteStatus) -> bool:
@@ -77,7 +86,7 @@ def _has_other_destination(context: ReadOnlyContext, site: SiteStatus) -> bool:
 
 
 def _describe_move(context: ReadOnlyContext, site: SiteStatus) -> str:
-    if site.unclaimed is not None or is_stopped_copy(context):
+    if site.unclaimed is not None or may_leave_archive(context):
         return "The archive has moved. Set spec.destination of the CCFArchive to its new location."
     if site_name(context) is None:
         return "The archive has moved. To take it over there, recreate this CCFNetwork and ignore its volumes."

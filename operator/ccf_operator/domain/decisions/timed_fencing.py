@@ -12,7 +12,7 @@ from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import ScrubFailure
-from ccf_operator.domain.archive.claim import archive_claim_obstacle, needs_archive_claim, owner_check_pod
+from ccf_operator.domain.archive.claim import archive_claim_obstacle, owner_check_pod
 from ccf_operator.domain.archive.pods import failure_of, site_name
 from ccf_operator.domain.cluster.deletions import why_not_readable
 from ccf_operator.domain.context import ReadOnlyContext
@@ -167,7 +167,7 @@ def _pod_obstacle(context: ReadOnlyContext) -> str | None:
 
 
 def _archive_obstacle(context: ReadOnlyContext) -> str | None:
-    if not needs_archive_claim(context):
+    if not context.status.is_site:
         return None
     check = owner_check_pod(context)
     failure = failure_of(context, check) if check is not None else None

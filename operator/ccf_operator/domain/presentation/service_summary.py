@@ -8,6 +8,7 @@ from ccf_operator.api.decision import Action
 from ccf_operator.api.operator_member_status import AwaitedProposal
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.domain.adoption.orphaned_volumes import has_restored_status
 from ccf_operator.domain.cluster.deletions import Deletion, in_the_way
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.abandoned_rows import rows_for_members
@@ -141,6 +142,9 @@ def recovery_paused(context: ReadOnlyContext) -> Message:
 
 def volumes_taken(context: ReadOnlyContext, deletion: Deletion) -> Message:
     advice = for_person(ActionKind.KEEP_VOLUMES, Step(deletion.remedy)) if deletion.remedy else _free_claims(context)
+    if has_restored_status(context):
+        recreate = "If you restored this CCFNetwork with its status, delete it, and apply it again without the status."
+        advice = advice.preceded_by(Step(f"{recreate} You can then adopt the volumes."))
     message = Message("The quorum is permanently lost, and no volume is available to recover from.")
     return message.with_details(context.status.quorum.message, deletion.message).with_advice(advice)
 

@@ -23,7 +23,7 @@ from ccf_operator.domain.archive.standby import (
 )
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation.message import Message, Step, commands_for, decision_step, for_person
-from ccf_operator.domain.presentation.takeover_summary import advise_failover, has_no_other_site
+from ccf_operator.domain.presentation.takeover_summary import RESTORE_AGAIN, advise_failover, has_no_other_site
 
 
 def describe_standby(context: ReadOnlyContext, reason: Reason) -> Message:
@@ -52,7 +52,7 @@ def describe_standby(context: ReadOnlyContext, reason: Reason) -> Message:
         return Message(describe_silence(site.active_site, since)).with_advice(for_person(ActionKind.FIX_INPUTS, step))
     if reason is Reason.NOT_FOLLOWING and site.token is not None and has_no_other_site(site):
         message = Message("This network waits to take the archive over.").with_details(next(_problems(context), None))
-        return message.with_advice(advise_failover(context, "To recover the service here, run:"))
+        return message.with_advice(advise_failover(context, "To recover the service here, run:", RESTORE_AGAIN))
     return _describe_followers(context, site, reason)
 
 

@@ -6,7 +6,7 @@ from ccf_operator.api.decision import Action
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.site_status import UNNAMED_SITE, SiteStatus
-from ccf_operator.domain.archive.giving_way import describe_takeover, is_stopped_copy
+from ccf_operator.domain.archive.giving_way import describe_takeover, is_stopped_copy, may_leave_archive
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions.failover import failover_obstacle
 from ccf_operator.domain.nodes.termination import may_be_running
@@ -17,6 +17,7 @@ from ccf_operator.domain.sentences import join_sentences
 
 _ONLY_IF_FENCED = "Continue only if the CCF nodes of the archive's owner have stopped and cannot restart."
 _OTHER_PREFIX = "set spec.destination.prefix of the CCFArchive to an unused prefix"
+RESTORE_AGAIN = Step(f"If this is a test copy, delete it with its PVCs, {_OTHER_PREFIX}, and restore it again.")
 
 
 def failover_step(context: ReadOnlyContext, text: str) -> Step:
@@ -61,11 +62,9 @@ def has_no_other_site(site: SiteStatus) -> bool:
 
 
 def _advise_copy(context: ReadOnlyContext) -> Message:
-    return advise_failover(
-        context,
-        "To take the archive over and recover the service here, run:",
-        Step(f"If this is a test copy of a network that still runs, {_OTHER_PREFIX} instead."),
-    )
+    test_copy = Step(f"If this is a test copy of a network that still runs, {_OTHER_PREFIX} instead.")
+    text = "To take the archive over and recover the service here, run:"
+    return advise_failover(context, text, test_copy if may_leave_archive(context) else RESTORE_AGAIN)
 
 
 def _advise_replaced(context: ReadOnlyContext) -> Message:

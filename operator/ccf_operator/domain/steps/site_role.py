@@ -5,7 +5,7 @@ from __future__ import annotations
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.site_status import ArchiveMemory
 from ccf_operator.domain.archive.archiver import attempt_above_archive_claims
-from ccf_operator.domain.archive.giving_way import describe_takeover, find_takeover, is_stopped_copy
+from ccf_operator.domain.archive.giving_way import describe_takeover, find_takeover, may_leave_archive
 from ccf_operator.domain.archive.leaving import CLOSING_DEADLINE, closing_pod, location_to_close
 from ccf_operator.domain.archive.locations import after_leaving, open_settings, with_destination, without_location
 from ccf_operator.domain.archive.memory import current_memory, memory_changes, revised
@@ -39,7 +39,7 @@ def update_role(draft: Draft, *, has_primary: bool) -> None:
     """Record what the pods of an active site have found."""
     recall_role(draft)  # A decision may just have adopted volumes.
     status = draft.status
-    if is_stopped_copy(draft) and status.promotion is None and location_digest(draft) != draft.site.location:
+    if may_leave_archive(draft) and location_digest(draft) != draft.site.location:
         change_site(draft, CopyReleased())
     if status.is_standby or status.is_superseded:
         return

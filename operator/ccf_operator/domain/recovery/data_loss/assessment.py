@@ -63,8 +63,7 @@ def assess_data_loss(status: NetworkStatus, attempt: Attempt, recovery_spec: Rec
         findings = [one for one in findings if not isinstance(one, of_nodes)]
     if status.adopted is not None:
         findings += map(LaterServiceLost, status.adopted.possible_loss)
-    if findings or attempt.claim is not None:  # Without an archive, this only completes an approval.
-        findings += find_unstopped_original(status, attempt)
+    findings += find_unstopped_original(status, attempt)
     if attempt.base_attempt is not None:
         if shows_opening(best_candidate(attempt)):
             findings += committed_beside(status)
@@ -85,7 +84,7 @@ def _relies_on_archive(status: NetworkStatus, attempt: Attempt) -> bool:
 def find_unstopped_original(status: NetworkStatus, attempt: Attempt) -> Iterator[OriginalCanOpen]:
     """Yield a finding if the ledger is a copy, and no reliable claim keeps its original down."""
     promotion = status.promotion
-    is_unprotected = promotion is not None and promotion.from_site is not None and bool(promotion.is_unprotected)
+    is_unprotected = promotion is not None and bool(promotion.is_unprotected)
     if (is_unprotected or status.copied_from is not None) and (best := best_candidate(attempt)) is not None:
         yield OriginalCanOpen(ledger_end(best), is_unprotected)
 

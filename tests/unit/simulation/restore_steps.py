@@ -3,10 +3,14 @@
 from copy import deepcopy
 from functools import cache
 
+from ccf_operator.api.required_action import RequiredAction
 from unit.simulation.bucket_model import Connection
 from unit.simulation.site_history import active_site
 from unit.simulation.site_objects import back_up, restore
 from unit.simulation.site_steps import commit, run
+
+FAIL_OVER = RequiredAction(actor="Person", kind="Decide")
+"""The CRD and released plugins do not accept Failover as its `decision`."""
 
 _active_site = cache(active_site)
 

@@ -71,7 +71,7 @@ def archive_claim_pod(context: ReadOnlyContext) -> ArchivePod:
         ends_epoch=attempt.claim.epoch if attempt.claim and attempt.claim.epoch is not None else -1,
         attempt=attempt.number,
         service=attempt.base_service,
-        tx_id=attempt.winner.tx_id if attempt.winner is not None and site_name(context) else None,
+        tx_id=attempt.winner.tx_id if attempt.winner is not None else None,
     )
     return _repeated(context, found)
 

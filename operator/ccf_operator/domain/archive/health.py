@@ -123,7 +123,7 @@ def _why_unused(facts: ArchiveFacts) -> tuple[str, str] | None:
             "network with ReadWriteOnce volumes, or back up to VolumeSnapshots."
         )
     if facts.role is SiteRole.SUPERSEDED:
-        return ArchiveReason.SUPERSEDED, f"Another site has taken over the archive. See the status of {network}."
+        return ArchiveReason.SUPERSEDED, f"Another CCFNetwork owns the archive. See the status of {network}."
     if facts.network.is_unclaimed:
         return ArchiveReason.NOT_OWNED, f"Another CCFNetwork owns the archive. See the status of {network}."
     if facts.role is SiteRole.ACTIVE and not has_service_to_archive(facts.network):

@@ -224,5 +224,7 @@ def _offer_decisions(context: ReadOnlyContext, found: OrphanedVolumes, token: st
         adopt = decision_step(context, "To recover the service from these volumes, run:", Action.ADOPT, token)
         is_restored = names.restored_volume(context.name, context.uid) in {volume.name for volume in found.volumes}
         change = [Step("To restore another backup instead, change spec.restore.")] if is_restored else []
+        if context.observation.archive is not None:
+            change.insert(0, Step("Adopt them even if they are old. The recovery also reads the archive."))
         return for_decision(Action.ADOPT, adopt, *change, ignore)
     return for_decision(Action.IGNORE, ignore)

@@ -12,7 +12,7 @@ from ccf_operator.domain.decisions.failover import failover_obstacle
 from ccf_operator.domain.nodes.termination import may_be_running
 from ccf_operator.domain.presentation.active_site_summary import describe_live_nodes
 from ccf_operator.domain.presentation.machine_advice import advise_on_machines
-from ccf_operator.domain.presentation.message import Message, Step, commands_for, for_decision, for_person, optional
+from ccf_operator.domain.presentation.message import Message, Step, commands_for, for_person, optional
 from ccf_operator.domain.sentences import join_sentences
 
 _ONLY_IF_FENCED = "Continue only if the CCF nodes of the archive's owner have stopped and cannot restart."
@@ -33,11 +33,9 @@ def failover_step(context: ReadOnlyContext, text: str) -> Step:
 
 
 def advise_failover(context: ReadOnlyContext, text: str, *alternatives: Step) -> Message:
-    """Return advice whose required action is the failover."""
+    """Return advice to fail over. Its required action has no command, because no program may confirm the fencing."""
     step = failover_step(context, text)
-    if step.command is None:
-        return for_person(ActionKind.FIX_INPUTS, step, *alternatives)
-    return for_decision(Action.FAILOVER, step, *alternatives)
+    return for_person(ActionKind.DECIDE if step.command else ActionKind.FIX_INPUTS, step, *alternatives)
 
 
 def superseded(context: ReadOnlyContext) -> Message:

@@ -72,7 +72,7 @@ def repeat_archive_claim(draft: Draft) -> None:
     if claim is None or (winner := draft.status.node(draft.winner.node)) is None:
         return
     is_stale_waiver = claim.state is ArchiveClaimState.WAIVED and winner.planned_at > claim.since
-    if is_stale_waiver or (claim.state is ArchiveClaimState.CONFIRMED and site_name(draft)):
+    if is_stale_waiver or claim.state is ArchiveClaimState.CONFIRMED:
         claim.state, claim.since, claim.problem = ArchiveClaimState.PENDING, draft.now, None
         claim.epoch = site.memory.epoch if (site := draft.status.archive) and site.memory else None
 

@@ -18,6 +18,7 @@ from ccf_operator.api.restore_status import OrphanedVolumes
 from ccf_operator.api.service_status import QuorumEvidence, QuorumStatus, Verdict
 from ccf_operator.api.site_status import SiteRole
 from ccf_operator.api.spec import RecoveryMode
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.display.cluster_flags import with_flags_in_text
 from ccf_operator.cli.display.formatting import by_number, sentence, shorten
@@ -111,7 +112,7 @@ def plan(network: Network) -> RecoveryPlan:
     attempt = status.attempt
     abort = (command("abort"), "Aborts the attempt and keeps the ledgers.")
     if attempt.reason in _ARCHIVE_REASONS:
-        return RecoveryPlan(as_reported, _reasons(attempt), tuple(attempt.possible_loss), (abort,))
+        return RecoveryPlan(as_reported, _reasons(status, attempt), tuple(attempt.possible_loss), (abort,))
     if (
         attempt.reason is Reason.TWO_SERVICES
         and (kept_candidate := attempt.winner or best_candidate(attempt)) is not None
@@ -120,7 +121,7 @@ def plan(network: Network) -> RecoveryPlan:
             "The operator is waiting for your decision. Only one of the two services can continue, and the "
             "transactions that only the other one committed are lost. Find out which service clients have been "
             f"using.\n{sentence(attempt.message)}",
-            _reasons(attempt),
+            _reasons(status, attempt),
             tuple(attempt.possible_loss),
             (
                 (command("approve"), f"Keeps the recovered service ({kept_candidate.tx_id}) and terminates the other."),
@@ -131,7 +132,7 @@ def plan(network: Network) -> RecoveryPlan:
         return RecoveryPlan(
             f"The operator selected volume {attempt.winner.volume}, recovered up to TxID "
             f"{attempt.winner.tx_id}.\n{sentence(status.message) or 'Nodes are joining.'}",
-            _reasons(attempt),
+            _reasons(status, attempt),
             tuple(attempt.approved_loss),
             (abort,),
         )
@@ -145,7 +146,7 @@ def plan(network: Network) -> RecoveryPlan:
         if best is None:
             return RecoveryPlan(
                 "None of the available volumes can be recovered. Bring back a missing volume or Kubernetes node.",
-                _reasons(attempt),
+                _reasons(status, attempt),
                 tuple(attempt.possible_loss),
                 (abort,),
             )
@@ -155,7 +156,7 @@ def plan(network: Network) -> RecoveryPlan:
                 f"{attempt.base_attempt} created, and the available ledgers do not show whether they did. If you "
                 "approve, the operator recovers the service that preceded it. Any transactions that the newer "
                 "service committed are lost.",
-                _reasons(attempt),
+                _reasons(status, attempt),
                 tuple(attempt.possible_loss),
                 ((command("approve"), "Accepts the loss of that service's transactions."), abort),
             )
@@ -167,7 +168,7 @@ def plan(network: Network) -> RecoveryPlan:
         return RecoveryPlan(
             f"The operator is waiting for your approval. If you approve, it recovers volume {best.volume} up to TxID "
             f"{best.tx_id}. {_without_approval(network)} No data is lost while you wait.",
-            _reasons(attempt),
+            _reasons(status, attempt),
             tuple(attempt.possible_loss),
             ((command("approve"), f"Recovers up to TxID {best.tx_id}."), *others, abort),
         )
@@ -176,7 +177,7 @@ def plan(network: Network) -> RecoveryPlan:
         f"Candidates with a result: {done} of {len(attempt.candidates)}. When enough of them have finished or timed "
         "out, the operator selects the highest TxID, comparing views first. It continues only if no committed "
         "transaction can be missing from that ledger.",
-        _reasons(attempt),
+        _reasons(status, attempt),
         tuple(attempt.possible_loss),
         (*exclusions, abort),
     )
@@ -208,11 +209,12 @@ def _orphaned_volume_choices(
     )
 
 
-def _reasons(attempt: Attempt) -> tuple[str, ...]:
+def _reasons(status: NetworkStatus, attempt: Attempt) -> tuple[str, ...]:
     count = len(attempt.configuration)
     reasons = [*_observations(attempt.evidence)]
     need = deciding_minority(count)
-    reasons.append(f"No committed transaction is lost if {need} of the {count} nodes' ledgers are intact.")
+    if status.copied_from is None and status.promotion is None:  # An intact copy can still be old.
+        reasons.append(f"No committed transaction is lost if {need} of the {count} nodes' ledgers are intact.")
     if attempt.base_high_water_mark:
         reasons.append(f"The operator saw TxID {attempt.base_high_water_mark} committed before the failure.")
     if attempt.pinned:

@@ -39,6 +39,7 @@ from ccf_operator.domain.quorum.quorum_loss import Deadlock
 from ccf_operator.domain.quorum.survivors import judge_deadlock
 from ccf_operator.domain.recovery.fencing import STOPPING
 from ccf_operator.domain.recovery.replay import replay_limit, unmeasured_replay_time
+from ccf_operator.domain.recovery.standing_approval import unread_archive
 from ccf_operator.domain.recovery.two_services import is_old_service_discarded
 from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapshots
 from ccf_operator.domain.sentences import join_sentences
@@ -227,6 +228,8 @@ def _repair_and_wait(context: ReadOnlyContext) -> list[Step]:
     if obstacles := obstacles_of(context.status.obstacles, names):
         return [step_for(obstacles[0], context.namespace), wait]
     repair = "If you can, bring back the missing volumes or Kubernetes nodes"
+    if context.status.copied_from is not None or context.status.promotion is not None:  # The old nodes stay fenced.
+        repair = f"If you can, {'restore access to the archive' if unread_archive(attempt) else 'use a later copy'}"
     if _failed_volumes(attempt):
         repair += ", or fix what made the candidates fail"
     writers = _unreported_writers(context)

@@ -6122,7 +6122,7 @@ spec:
                   isForgetting:
                     description: Internal.
                     type: boolean
-                  unclaimed:
+                  foreign:
                     description: Internal.
                     type: object
                     properties:
@@ -6135,6 +6135,10 @@ spec:
                       txID:
                         description: Internal.
                         type: string
+                      archivedAt:
+                        description: Internal.
+                        type: string
+                        format: date-time
                     required:
                     - location
                     - service

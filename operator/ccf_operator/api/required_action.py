@@ -77,10 +77,9 @@ class RequiredAction(StatusModel):
     )
     decision: Action | None = Field(
         default=None,
-        # Released plugins reject a change of site here.
+        # The operator never asks for a change of site, and released plugins reject those actions here.
         json_schema_extra={"enum": [one for one in Action if one not in (Action.FAILOVER, Action.SWITCHOVER)]},
-        description="Action of the CCFRecoveryDecision that `command` creates. Set if the kind is Decide, except "
-        "for a failover, which only a person who has fenced the other network may start.",
+        description="Action of the CCFRecoveryDecision that `command` creates. Set if the kind is Decide.",
     )
     command: str | None = Field(
         default=None,

@@ -51,12 +51,13 @@ class Original(StatusModel):
     epoch: int | None = Field(default=None, description="Epoch in which this site first found it as the owner.")
 
 
-class UnclaimedArchive(StatusModel):
+class ForeignArchive(StatusModel):
     """An archive that another network owns."""
 
     location: str = Field(description="Digest of its location.")
     service: str = Field(description="Key fingerprint of its latest service.")
     tx_id: RecordedTxID = Field(alias="txID", description="Its last transaction.")
+    archived_at: Moment | None = Field(default=None, description="Time of that upload.")
 
 
 class ArchiveMemory(StatusModel):
@@ -128,14 +129,19 @@ class SiteStatus(StatusModel):
     is_forgetting: Internal[bool | None] = Field(
         default=None, description="Whether the site has stopped archiving, and removes the memory from its PVCs."
     )
-    unclaimed: Internal[UnclaimedArchive | None] = Field(
-        default=None, description="The archive, if this network runs without owning it."
+    foreign: Internal[ForeignArchive | None] = Field(
+        default=None, description="The archive as last read, while this network neither owns nor follows it."
     )
     unreachable_since: Internal[Moment | None] = Field(default=None, description="Since when the bucket is unusable.")
     last_silence: Internal[Moment | None] = Field(default=None, description="Start of the owner's latest silence.")
     ended_silence: Internal[Moment | None] = Field(
         default=None, description="Start of the latest silence after which the owner has served again."
     )
+
+    @property
+    def unclaimed(self) -> ForeignArchive | None:
+        """The archive, if this network runs without owning it."""
+        return self.foreign if self.role is SiteRole.ACTIVE else None
 
     @property
     def name(self) -> str:

@@ -42,6 +42,12 @@ class Heartbeat(Signal):
     """When the service's primary last heard from a quorum."""
 
 
+class Challenge(Signal):
+    """A failover is about to replace an archiver without a site, whose heartbeats are otherwise too rare to stop it."""
+
+    name = "-challenge"
+
+
 class StandbyState(StrEnum):
     """Whether a standby can take over."""
 

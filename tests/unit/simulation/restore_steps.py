@@ -3,14 +3,10 @@
 from copy import deepcopy
 from functools import cache
 
-from ccf_operator.api.required_action import RequiredAction
 from unit.simulation.bucket_model import Connection
 from unit.simulation.site_history import active_site
 from unit.simulation.site_objects import back_up, restore
 from unit.simulation.site_steps import commit, run
-
-FAIL_OVER = RequiredAction(actor="Person", kind="Decide")
-"""The CRD and released plugins do not accept Failover as its `decision`."""
 
 _active_site = cache(active_site)
 
@@ -35,6 +31,12 @@ def decide(site, reason):
     assert run(site).status.reason == reason, site.status.message
     site.make_requested_decision()
     return run(run(site), after=50)
+
+
+def asks_for_failover(site):
+    """Return whether an administrator must act, and the first command in the status is the failover."""
+    command = next(line for line in site.status.next_step.splitlines() if line.startswith("kubectl"))
+    return site.status.required_action.actor == "Person" and command.startswith("kubectl ccf failover bank")
 
 
 def take_over(site):

@@ -6,7 +6,14 @@ from ccf_operator.backup.archive.claiming import claim
 from unit.backup.archive_logs import failover
 from unit.simulation.bucket_model import Connection
 from unit.simulation.ccf_model import last_tx_id
-from unit.simulation.restore_steps import FAIL_OVER, head_of, new_cluster, open_without_bucket, original, take_over
+from unit.simulation.restore_steps import (
+    asks_for_failover,
+    head_of,
+    new_cluster,
+    open_without_bucket,
+    original,
+    take_over,
+)
 from unit.simulation.scenarios import is_awaiting_members, kill, reconcile_until
 from unit.simulation.site_steps import assert_stays_down, commit, fence, run
 
@@ -37,7 +44,7 @@ def test_service_writes_nothing_until_a_failover_keeps_its_ledger(name, lost_clu
     old, new = restored(name, lost_cluster)
     primary, objects, archived = new.leader(), dict(new.bucket.objects), head_of(new)
     assert (repair(new).leader(), new.bucket.objects) == (primary, objects)
-    assert new.status.required_action == FAIL_OVER
+    assert asks_for_failover(new)
     assert f"service {archived.service[:8]} up to at least {archived.tx_id}" in str(new.status.archive.possible_loss)
 
     ledger = commit(take_over(new))
@@ -64,7 +71,7 @@ def test_failover_keeps_the_ledger_of_a_service_that_has_crashed_since():
     _, new = restored(lost_cluster="finished a recovery")
     ledger = list(repair(new).leader().log)
     kill(new)
-    assert run(new).status.required_action == FAIL_OVER
+    assert asks_for_failover(run(new))
     take_over(new).run_to_completion(decides=True)
     assert new.leader().log[: len(ledger)] == ledger
 

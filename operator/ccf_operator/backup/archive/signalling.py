@@ -12,10 +12,11 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from ccf_operator.backup.archive.log import ArchiveLog
+from ccf_operator.backup.archive.records import Head
 from ccf_operator.backup.archive.signals import PERIOD, SignalStore
 from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.contract.archive import ArchiveOrder, ArchiveReport
-from ccf_operator.contract.site_signals import SILENCE, Acknowledgement, Heartbeat, Standbys, StandbyState
+from ccf_operator.contract.site_signals import SILENCE, Acknowledgement, Challenge, Heartbeat, Standbys, StandbyState
 from ccf_operator.model.digests import digest
 from ccf_operator.stage.surveying import Say
 
@@ -39,10 +40,21 @@ class ArchiverSignals:
         """Read the acknowledgements and write a heartbeat, if that is due. Raises StoreFailed."""
         now = store.now()
         head = log.head
-        period = PERIOD if self.order.site.name else PERIOD_WITHOUT_SITE
-        if head is None or head.ownership.owner != self.order.site or _is_within(period, self.stepped_at, now):
+        if head is None or head.ownership.owner != self.order.site or _is_within(PERIOD, self.stepped_at, now):
             return
         self.stepped_at = now
+        if self._is_heartbeat_due(store, now):
+            self._read_standbys(store, log, now)
+            self._write_heartbeat(store, head, report, now)
+
+    def _is_heartbeat_due(self, store: SignalStore, now: datetime) -> bool:
+        last = self._heartbeat.written_at if self._heartbeat is not None else None
+        if self.order.site.name is not None or not _is_within(PERIOD_WITHOUT_SITE, last, now):
+            return True
+        challenge = store.read(Challenge)
+        return challenge is not None and _is_within(SILENCE, challenge.written_at, now)
+
+    def _read_standbys(self, store: SignalStore, log: ArchiveLog, now: datetime) -> None:
         stored = store.read(Standbys)
         is_new = self._standbys is None and log.has_created_archive
         was_emptied = stored is None and self._standbys is not None and self._standbys.are_required
@@ -51,6 +63,8 @@ class ArchiverSignals:
         if is_new:
             self._standbys.are_required = True
             store.write(self._standbys)
+
+    def _write_heartbeat(self, store: SignalStore, head: Head, report: ArchiveReport, now: datetime) -> None:
         heartbeat = Heartbeat(
             written_at=now,
             owner=self.order.site.uid,

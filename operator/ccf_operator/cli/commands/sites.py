@@ -47,7 +47,7 @@ async def failover(
     decision = decisions.failover_decision(network, fenced_site, deciding.reason)
     status = network.status
     assert status.archive is not None
-    owner = "the original cluster" if fenced_site == UNNAMED_SITE else f"site {fenced_site}"
+    owner = "the other cluster" if fenced_site in (UNNAMED_SITE, status.archive.site) else f"site {fenced_site}"
     effects = [
         *(status.archive.possible_loss or ()),
         f"If a CCF node at {owner} still runs, two services can commit. You can never merge their ledgers.",

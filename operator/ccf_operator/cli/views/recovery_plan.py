@@ -76,7 +76,9 @@ def plan(network: Network) -> RecoveryPlan:
     is_only_unclaimed = status.is_unclaimed and status.attempt is None
     if (site := status.archive) is not None and (site.role is not SiteRole.ACTIVE or is_only_unclaimed):
         failover = plugin_command("failover", network.name, "--fenced-site", site.active_site or "SITE")
-        choices = ((failover, "Only if that site is fenced: recovers the service here."),) if site.token else ()
+        keeps_serving = status.is_unclaimed and status.service.opened_at is not None
+        effect = "archives this ledger" if keeps_serving else "recovers the service here"
+        choices = ((failover, f"Only if that site is fenced: {effect}."),) if site.token else ()
         return RecoveryPlan(as_reported, (), tuple(site.possible_loss or ()), choices)
     if status.paused is not None:
         reason = f" ({status.paused.reason})" if status.paused.reason else ""

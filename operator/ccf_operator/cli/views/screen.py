@@ -25,7 +25,7 @@ from ccf_operator.cli.views.governance_view import Governance, governance_status
 from ccf_operator.domain.presentation.conditions import ConditionType
 from ccf_operator.domain.presentation.durability_summary import DURABILITY_PROBLEMS
 from ccf_operator.domain.presentation.platform_summary import PlatformReason
-from ccf_operator.domain.presentation.reasons import runbook_of
+from ccf_operator.domain.presentation.reasons import Runbook, runbook_of
 from ccf_operator.domain.presentation.restore_summary import describe_volumes
 from ccf_operator.model import names
 from ccf_operator.model.command_lines import plugin_command
@@ -132,6 +132,8 @@ def archive_sections(network: Network) -> list[RenderableType]:
 
 def _next_step_section(network: Network) -> RenderableType:
     runbook = runbook_of(network.status.phase, network.status.reason)
+    if network.status.is_unclaimed:
+        runbook = Runbook.CLUSTER_LOST
     page = [Text.assemble(("Runbook: ", "dim"), runbook.path)] if runbook is not None else []
     return titled("Next", *advise(network), *page)
 

@@ -19,7 +19,7 @@ from ccf_operator.domain.restore.from_backup import LedgerOrigin, continues_ledg
 from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.kube.errors import Conflict, NameTaken, Newer, SpecMismatch
 from ccf_operator.kube.gateway import Confirm, Gateway, Raw
-from ccf_operator.kube.ownership import config_digest
+from ccf_operator.kube.ownership import config_digest, owner_uid
 from ccf_operator.kube.parsing import identity_view, persistent_volume_view
 from ccf_operator.model import names
 from ccf_operator.model.command_lines import kubectl_command
@@ -164,8 +164,10 @@ def identity_not_newer(observed: IdentityView | None, manifest: Mapping[str, Any
     wanted = identity_view(manifest)
 
     def check(existing: Raw | None) -> None:
-        found = identity_view(existing) if existing is not None else None
-        if found is None or found in (observed, wanted) or found.recovery_count < wanted.recovery_count:
+        if existing is None or owner_uid(existing) not in (None, owner_uid(manifest)):
+            return  # A ConfigMap that was restored from an earlier CCFNetwork is never observed.
+        found = identity_view(existing)
+        if found in (observed, wanted) or found.recovery_count < wanted.recovery_count:
             return
         raise Newer(
             f"The identity ConfigMap has changed and now publishes service {found.fingerprint}, with recovery count "

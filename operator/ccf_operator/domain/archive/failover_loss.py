@@ -87,10 +87,7 @@ def _local_branches(context: ReadOnlyContext, *, kept: str | None) -> Iterator[s
 def _fork_risks(site: SiteStatus) -> Iterator[str]:
     yield "A site that has left this location cannot notice the failover, and can fork the ledger."
     if site.active_site == UNNAMED_SITE:
-        yield (
-            "The operator cannot check that a network without a site is fenced. If it still serves, this failover "
-            "stops it. If it returns while its bucket is unreadable or empty, it recovers."
-        )
+        yield "So can a network without a site, if it returns while its bucket is unreadable or empty."
     yield from _known_absence(site)
 
 

@@ -65,9 +65,7 @@ class ArchiveFacts:
 def archive_status(facts: ArchiveFacts) -> CCFArchiveStatus:
     """Return the new status. It keeps the last known TxID while no pod reports one."""
     facts = replace(facts, status=without_future_times(facts.status, facts.now))
-    status = facts.status.model_copy(update={"lag_seconds": None, "behind_since": None})
-    if facts.network is not None and facts.network.archive is not None:
-        status.active_site = facts.network.archive.active_site or status.active_site
+    status = _known_to_network(facts).model_copy(update={"lag_seconds": None, "behind_since": None})
     if (unused := _why_unused(facts)) is not None:
         return _with_conditions(facts, status, *unused)
 
@@ -99,6 +97,19 @@ def archive_status(facts: ArchiveFacts) -> CCFArchiveStatus:
         reason, message = ArchiveReason.ARCHIVING, "This site is writing the archive."
     note = next((f" {report.problem}" for report in reports if report.problem), "")
     return _with_conditions(facts, status, reason, message + note)
+
+
+def _known_to_network(facts: ArchiveFacts) -> CCFArchiveStatus:
+    """Return the previous status, with the owner and the end that the network has read itself."""
+    status = facts.status.model_copy()
+    site = facts.network.archive if facts.network is not None else None
+    if site is not None:
+        status.active_site = site.active_site or status.active_site
+    if site is not None and site.foreign is not None:
+        status.tx_id = site.foreign.tx_id
+        status.service_key = site.foreign.service
+        status.archived_at = site.foreign.archived_at
+    return status
 
 
 def measure_archive(status: CCFArchiveStatus) -> dict[str, float]:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ccf_operator.api.site_status import Absence, ArchiveMemory, Promotion, SiteRole, SiteStatus, UnclaimedArchive
+from ccf_operator.api.site_status import Absence, ArchiveMemory, ForeignArchive, Promotion, SiteRole, SiteStatus
 from ccf_operator.contract.archive import ArchiveReport, Ownership, Result
 from ccf_operator.domain.adoption.orphaned_volumes import has_restored_status
 from ccf_operator.domain.archive.memory import (
@@ -139,6 +139,7 @@ def _superseded(
     if memory.owners and location not in (None, memory.location):
         site.absence = site.absence or Absence.SILENT  # The location may be a copy.
     site.location = location or before.location or location_digest(context)
+    site.foreign = _foreign_archive(report, site.location)
     if found.handed_to is not None and found.owner.uid == context.uid:
         site.handed_over = True
         site.tx_id = report.tx_id
@@ -166,13 +167,18 @@ def _unclaimed(context: ReadOnlyContext, site: SiteStatus, report: ArchiveReport
     site = _with_owner(site, report.ownership, is_copy=bool(report.is_copy))
     if (original := current_memory(context).original) is not None and original.epoch is None:
         site = _remembering(context, site, original=original.model_copy(update={"epoch": site.epoch}))
-    archive = UnclaimedArchive(location=location_digest(context), service=report.service, txID=report.tx_id)
-    return site.model_copy(update={"unclaimed": archive})
+    return site.model_copy(update={"foreign": _foreign_archive(report, location_digest(context))})
+
+
+def _foreign_archive(report: ArchiveReport, location: str | None) -> ForeignArchive | None:
+    if location is None or report.service is None or report.tx_id is None:
+        return None
+    return ForeignArchive(location=location, service=report.service, txID=report.tx_id, archived_at=report.archived_at)
 
 
 def _no_longer_unclaimed(context: ReadOnlyContext, before: SiteStatus, *, is_owner: bool) -> SiteStatus:
     site = before.model_copy()
-    site.unclaimed = site.promotion = None
+    site.foreign = site.promotion = None
     site.epoch = site.absence = site.active_site_recovering = None
     return _remembering(context, site, original=None) if is_owner else site
 
@@ -180,7 +186,7 @@ def _no_longer_unclaimed(context: ReadOnlyContext, before: SiteStatus, *, is_own
 def _standing_by(before: SiteStatus | None) -> SiteStatus:
     if before is None:
         return _blank_site(memory=None)
-    return before.model_copy(update={"handed_over": None, "superseded_at": None})
+    return before.model_copy(update={"handed_over": None, "superseded_at": None, "foreign": None})
 
 
 def _following(context: ReadOnlyContext, before: SiteStatus, seen: OwnerSeen) -> SiteStatus:
@@ -198,7 +204,7 @@ def _promoting(context: ReadOnlyContext, before: SiteStatus, promotion: Promotio
         return site
     # An empty network first gives way, which stops its nodes.
     site.location = site.unclaimed.location
-    site.unclaimed = site.settings = None
+    site.settings = None
     return _remembering(context, site, active_site=site.active_site, others=[])
 
 

@@ -58,6 +58,7 @@ TIME_FIELDS: Mapping[str, TimeRole] = {
     "ConnectionStall.since": TimeRole.WAIT,
     "DecisionRecord.at": TimeRole.FIXED,
     "Ended.at": TimeRole.WAIT,  # It ends a loss window, so `steps.clock` removes the start of that window.
+    "ForeignArchive.archived_at": TimeRole.FIXED,
     "HighWaterMark.confirmed_at": TimeRole.EVIDENCE,  # `steps.clock` applies a smaller tolerance.
     "HighWaterMark.seen_at": TimeRole.WAIT,
     "ImageRecord.asked_again_at": TimeRole.WAIT,

@@ -45,7 +45,7 @@ def fail_over(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling,
     promotion = Promotion(
         decision=decision.name, from_site=site.active_site, fenced_epoch=site.epoch, fenced_at=decision.created_at
     )
-    subject = f"Site {site.site}" if site.site else "This network"
+    subject = f"Site {site.site}" if site.site not in (None, site.active_site) else "This network"
     message = f"{subject} takes over from {describe_owner(site.active_site)}."
     return Promote(promotion), join_sentences(message, *possible_loss(context))
 

@@ -33,9 +33,8 @@ def failover_step(context: ReadOnlyContext, text: str) -> Step:
 
 
 def advise_failover(context: ReadOnlyContext, text: str, *alternatives: Step) -> Message:
-    """Return advice to fail over. Its required action has no command, because no program may confirm the fencing."""
-    step = failover_step(context, text)
-    return for_person(ActionKind.DECIDE if step.command else ActionKind.FIX_INPUTS, step, *alternatives)
+    """Return advice to fail over. It is no Decide action, whose command a program might run without any fencing."""
+    return for_person(ActionKind.FIX_INPUTS, failover_step(context, text), *alternatives)
 
 
 def superseded(context: ReadOnlyContext) -> Message:
@@ -69,7 +68,7 @@ def _advise_replaced(context: ReadOnlyContext) -> Message:
     take_back = Step("If the archive's owner does not exist or is fenced, a Failover decision takes the archive over.")
     if is_stopped_copy(context):  # A network that was replaced gets no command to paste, because its successor runs.
         take_back = failover_step(context, "If that site is lost, take the archive over:")
-    if not context.status.is_site:
+    if not context.status.is_site or context.site.active_site in (context.site.site, UNNAMED_SITE):
         keep = Step("If the service runs elsewhere, leave this network stopped, or delete it.")
         return for_person(ActionKind.FIX_INPUTS, keep, take_back)
     follow = commands_for(context).patch('{"spec": {"standby": true}}')
@@ -83,7 +82,7 @@ def add_unclaimed_archive(context: ReadOnlyContext, message: Message) -> Message
     if site is None or site.unclaimed is None or context.status.outdated is not None:
         return message
     if context.status.service.opened_at is None:
-        problem = f"The archive has the ledger of service {site.unclaimed.service[:8]} up to {site.unclaimed.tx_id}."
+        problem = "The archive belongs to another CCFNetwork."
         return _advise_empty(context).followed_by(message).with_details(message.problem, problem)
     message = message.with_details(
         "Nothing is archived, because the network from which this one was restored still owns the archive. If that "

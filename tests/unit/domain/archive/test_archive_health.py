@@ -107,3 +107,10 @@ def test_standby_is_stalled_without_a_heartbeat():
     after = status_after(seconds=200, reports={"p": report(silent_since=at(0))}, **standby)
     assert state(after) == ("Stalled", "NoHeartbeat", 0)
     assert f"since {at(0):%Y-%m-%dT%H:%M:%SZ}" in after.conditions[-1].message
+
+
+@pytest.mark.parametrize(("role", "reason"), [("Active", "NotOwned"), ("Superseded", "Superseded")])
+def test_archive_of_another_network_is_stalled_and_shows_its_end(role, reason):
+    site = SiteStatus(role=role, foreign={"location": "here", "service": "theirs", "txID": "2.34"})
+    after = status_after(network=status(archive=site), pods=[])
+    assert (state(after), str(after.tx_id)) == (("Stalled", reason, None), "2.34")

@@ -105,6 +105,13 @@ class Invariants:
         self._opened.setdefault(service, -1)
         self.record_committed(service, tx_id)
 
+    def record_services_of(self, other: Invariants) -> None:
+        """Record the services of another cluster, whose volumes may be copied to this one."""
+        self._opened |= dict.fromkeys(other._opened, -1)
+        self._requested |= other._requested
+        for service, tx_ids in other._committed.items():
+            self._committed.setdefault(service, set()).update(tx_ids)
+
     def give_up(self, services: Iterable[str | None]) -> None:
         """Allow the operator to stop these services, because another site has taken over."""
         self._given_up.update(filter(None, services))

@@ -15,10 +15,11 @@ from ccf_operator.domain.observation import DecisionView
 from unit.simulation.bucket_model import Bucket
 from unit.simulation.ccf_model import has_opened, service_of
 from unit.simulation.kubernetes_model import IMAGE, IMAGES
+from unit.simulation.site_excuses import Excuse
 from unit.simulation.site_history import Site
+from unit.simulation.site_objects import ClusterBackup, manifests_of, restore
 
 if TYPE_CHECKING:
-    from unit.simulation.site_objects import ClusterBackup
     from unit.simulation.two_sites import TwoSites
 
 
@@ -31,7 +32,11 @@ def edit_spec(site: Site, **fields: object) -> None:
 def offers_failover(site: Site) -> bool:
     """Return whether the status has a token, and names a site that the administrator can fence."""
     shown = site.status.archive
-    return shown is not None and shown.token is not None and shown.active_site in ("east", "west")
+    return shown is not None and shown.token is not None and shown.active_site in ("east", "west", "unnamed")
+
+
+def _archiver_fails(site: Site) -> bool:
+    return any(pod.task is Task.ARCHIVE and pod.report and pod.report.error for pod in site.archive_pods.values())
 
 
 class Administrator:
@@ -100,16 +105,18 @@ class Administrator:
     def fail_over(self, site: Site, *, is_truthful: bool = True) -> None:
         """Fence the site that the status names, and confirm that. A former network of the same site is already gone."""
         shown = site.status.archive
-        if not offers_failover(site):
+        if not offers_failover(site) or site is self._sites.clone or site in self._sites.isolated:
             return
         other = self._sites.other(site)
-        if not is_truthful:
+        is_cut_off = other in self._sites.isolated and other in self._sites.serving()
+        if is_cut_off or not is_truthful:
             invariants = self._sites.invariants
             invariants.unfenced |= {
                 service_of(pod.process.log) for pod in other.processes() if has_opened(pod.process.log)
             }
-            invariants.may_fork |= self._has_waived or "its own recovery" in " ".join(shown.possible_loss)
-        elif shown.active_site == other.name:
+            if not is_truthful and (self._has_waived or "its own recovery" in " ".join(shown.possible_loss)):
+                invariants.excuses.granted.add(Excuse.UNFENCED)
+        elif shown.active_site == (other.name or "unnamed") and other is not self._sites.vacant:
             self.fence(other)
         self.decide(site, lambda: site.fail_over(shown.active_site))
 
@@ -124,16 +131,20 @@ class Administrator:
             bucket.deliver()
         self._sites.invariants.check()
         is_decided = any(made.spec.action is Action.FAILOVER and made.state is None for made in other.decisions)
-        return self._sites.invariants.promoted is site and not is_decided and other.role is not SiteRole.PROMOTING
+        return (
+            site in (self._sites.invariants.promoted, self._sites.clone)
+            and not is_decided
+            and other.role is not SiteRole.PROMOTING
+        )
 
     def follow_advice(self, site: Site, *, takes_risks: bool) -> None:
         """Do what a site's status advises. With `takes_risks`, prefer a waiver or a failover to waiting."""
         status = site.status
-        if site in self._sites.offline:
+        if site in self._sites.offline | self._sites.isolated or site is self._sites.vacant:
             return
         if takes_risks and "failover" in status.next_step.lower() and offers_failover(site):
             self.fail_over(site)
-        elif '"standby": true' in status.next_step and not site.spec.standby:
+        elif '"standby": true' in status.next_step and not site.spec.standby and self._sites.has_standby:
             edit_spec(site, standby=True)
         elif status.reason == Reason.SWITCHOVER_BLOCKED:
             self.abort(site)
@@ -143,7 +154,7 @@ class Administrator:
                 self._sites.invariants.record_hindrance(site)
                 self._sites.note(site, "claim waived")
                 self.decide(site, lambda: site.decide(Action.APPROVE))
-        else:
+        elif not (status.orphaned_volumes and offers_failover(site)):
             site.confirm_terminations()
             site.delete_pods_as_advised()
             site.resume_rollout_as_advised()
@@ -153,6 +164,7 @@ class Administrator:
 
     def repair(self, site: Site) -> None:
         self._sites.offline.discard(site)
+        self._sites.isolated.discard(site)
         edit_spec(site, image=site.spec.image if site.spec.image in IMAGES else IMAGE, ccf_version=self._version)
         site.crashes_after = None
         site.heal()
@@ -160,34 +172,68 @@ class Administrator:
     def repair_all(self) -> None:
         for bucket in self._sites.locations:
             bucket.deliver()
-        for site in self._sites.sites:
-            self.repair(site)
+        for site in self._sites.in_use:
+            if not self._must_stay_down(site):
+                self.repair(site)
+
+    def _must_stay_down(self, site: Site) -> bool:
+        """Return whether an approval has warned that this lost cluster can still open."""
+        invariants = self._sites.invariants
+        return site is not invariants.promoted and invariants.promoted in invariants.excuses.unmarked
+
+    def vacate(self, site: Site) -> None:
+        """Delete a cluster with its volumes."""
+        sites = self._sites
+        restore(site, manifests_of(site), with_status=False)
+        self.repair(site)
+        self.backups[site].clear()
+        sites.vacant = site
+        sites.clone = None
+        sites.invariants.forget(site)
 
     def restore_order(self, turn: int) -> None:
         """Follow the advice, and then correct the manifests. The later the turn, the more drastic the steps are."""
         sites = self._sites
-        for site in sites.sites:
-            self.follow_advice(
-                site, takes_risks=turn >= 2 and not sites.serving() and site is sites.invariants.promoted
-            )
+        for site in sites.in_use:
+            is_needed = sites.other(site) not in sites.serving() and site is sites.invariants.promoted
+            self.follow_advice(site, takes_risks=turn >= 2 and is_needed)
         if turn == 0:
             return  # A wrong manifest gets the time to do its harm.
         for site in sites.sites:
             self.apply_archive(site)
-        if serving := sites.serving():
+        if sites.clone is not None:
+            self.vacate(sites.clone)
+        if not (serving := sites.serving()):
+            if turn >= 2:
+                self._restore_service(turn)
+        elif sites.has_standby:
             self._restore_standby(serving[0], turn)
-        elif turn >= 2:
-            self._restore_service(turn)
+        elif turn >= 3:
+            self._restore_single_site(sites.invariants.promoted if len(serving) > 1 else serving[0])
+
+    def _restore_single_site(self, active: Site) -> None:
+        """Give the serving site an archive, and delete the other cluster unless both serve clients."""
+        sites = self._sites
+        other = sites.other(active)
+        if offers_failover(active):
+            self.fail_over(active)
+            sites.run(40, with_members=True)
+        elif _archiver_fails(active):
+            self.apply_archive(active, Bucket())
+        elif other is not sites.vacant and (other in sites.isolated or other not in sites.serving()):
+            sites.note(other, "cluster deleted", other.status.reason)
+            self.vacate(other)
+            sites.invariants.promoted = active
 
     def _restore_standby(self, active: Site, turn: int) -> None:
         standby = self._sites.other(active)
-        archivers = (pod for pod in active.archive_pods.values() if pod.task is Task.ARCHIVE)
-        if turn >= 2 and any(pod.report and pod.report.error for pod in archivers):
+        if turn >= 2 and _archiver_fails(active) and not offers_failover(active):
             self.apply_archive(active, Bucket())
         elif self._sites.location(active) is self._sites.location(standby):
             self._discard_as_advised(standby)
             is_advised = "recreate the CCFNetwork" in standby.status.message
-            if turn >= 5 and (is_advised or standby.role is not SiteRole.STANDBY or self._sites.invariants.may_fork):
+            may_fork = self._sites.invariants.excuses.find() is not None
+            if turn >= 5 and (is_advised or standby.role is not SiteRole.STANDBY or may_fork):
                 self._rebuild(standby)
         self.apply_archive(standby, self._sites.location(active))
         edit_spec(standby, standby=True)
@@ -209,7 +255,7 @@ class Administrator:
                 break
         for bucket, objects in self.deleted_objects.items():
             if not any(map(RECORD_PATH.fullmatch, bucket.objects)):
-                bucket.objects = objects | bucket.objects
+                bucket.put_copies(objects)
         for site in sites.sites:
             self.apply_archive(site, sites.invariants.latest_location)
 

@@ -1,17 +1,21 @@
-"""The events of two sites. An even `pick` selects east, and an odd one selects west."""
+"""The events of two sites. An even `pick` selects east, and an odd one selects west unless it is vacant."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from enum import IntEnum
 from functools import cache
 
+from ccf_operator.api.restore_status import ARCHIVE_NAME
 from ccf_operator.contract.archive import Task
 from unit.simulation.bucket_model import Bucket, Upload
+from unit.simulation.ccf_model import has_opened, last_tx_id
 from unit.simulation.events import EVENT_HANDLERS, Event
 from unit.simulation.kubernetes_model import IMAGES
 from unit.simulation.site_administrator import edit_spec, offers_failover
 from unit.simulation.site_history import Site, active_site
-from unit.simulation.site_objects import back_up, restore
+from unit.simulation.site_invariants import ledgers_on
+from unit.simulation.site_objects import back_up, manifests_of, prepare_cluster, restore, restore_ledger
 from unit.simulation.two_sites import UNTIL_IDLE, TwoSites
 
 EAST = 0
@@ -22,8 +26,8 @@ _DAY = 24 * _HOUR
 
 def apply_events(sites: TwoSites, sequence: list[Event]) -> None:
     for event in sequence:
-        site = sites.sites[event.pick % 2]
-        sites.trace.append(f"{event} at {site.name}")
+        site = sites.in_use[event.pick % len(sites.in_use)]
+        sites.trace.append(f"{event} at {site.region}")
         if event.kind in SITE_EVENTS:
             SITE_EVENTS[event.kind](sites, site, event.how)
         else:
@@ -49,7 +53,7 @@ def _lose_site(sites: TwoSites, site: Site, how: int) -> None:
 def _repair(sites: TwoSites, site: Site, how: int) -> None:
     """Repair this site, unless only the other one is down."""
     other = sites.other(site)
-    sites.administrator.repair(other if sites.offline == {other} else site)
+    sites.administrator.repair(other if sites.offline | sites.isolated == {other} else site)
 
 
 def _crash_archive_pods(sites: TwoSites, site: Site, how: int) -> None:
@@ -189,6 +193,97 @@ def _change_image(sites: TwoSites, site: Site, how: int) -> None:
     edit_spec(site, **edits[how % 3])
 
 
+def _replace_node(sites: TwoSites, site: Site, how: int) -> None:
+    """Replace a node, which leaves a spare volume."""
+    for active in sites.serving()[:1]:
+        active.roll_out(replace=[active.processes()[0].name])
+        sites.run(UNTIL_IDLE, with_members=True)
+
+
+def _stop_archiving(sites: TwoSites, site: Site, how: int) -> None:
+    """Delete the CCFArchive of a network with a spare volume, which may have missed a recovery."""
+    _replace_node(sites, site, how)
+    for active in sites.serving()[:1]:
+        if how % 2:
+            _crash_nodes(sites, active, how)
+            sites.run(UNTIL_IDLE, with_members=True)
+        _delete_archive(sites, active, 1)
+        sites.run(UNTIL_IDLE)
+
+
+# Clusters without a standby
+
+
+class Source(IntEnum):
+    """What a new cluster is built from."""
+
+    OLDER_DISKS = 0
+    OLDER_DISKS_AND_STATUS = 1
+    GIT = 2
+    BACKUP = 3
+    ARCHIVE = 4
+    CURRENT_DISKS = 5
+
+
+def _original(sites: TwoSites) -> Site:
+    return next((site for site in sites.serving() if site is not sites.clone), sites.invariants.promoted)
+
+
+def _copy_cluster(sites: TwoSites, original: Site, source: Source) -> Site:
+    """Build a new cluster in the other region, with the original's CCFArchive."""
+    administrator = sites.administrator
+    site = sites.other(original)
+    backups = administrator.backups[original]
+    backup = backups[-1] if backups and source is not Source.CURRENT_DISKS else back_up(original)
+    administrator.vacate(site)
+    prepare_cluster(site, original)
+    has_disks = source not in (Source.GIT, Source.BACKUP, Source.ARCHIVE)
+    restore(site, backup if has_disks else manifests_of(original), with_status=source is Source.OLDER_DISKS_AND_STATUS)
+    sites.vacant = None
+    site.archive = None
+    administrator.destinations[site] = list(administrator.destinations[original])
+    administrator.apply_archive(site)
+    if source is Source.ARCHIVE and has_opened(ledger := sites.archived(site)):
+        restore_ledger(site, ledger, ARCHIVE_NAME)
+    elif source is Source.BACKUP and (ledgers := list(filter(has_opened, ledgers_on(backup.volumes)))):
+        site.copied_from = backup.uid
+        restore_ledger(site, max(ledgers, key=last_tx_id), "monday")
+    sites.note(site, f"cluster built from {source.name}")
+    return site
+
+
+def _replace_cluster(sites: TwoSites, site: Site, how: int, *, keeps_running: bool = False) -> None:
+    original = _original(sites)
+    sites.write()
+    if keeps_running:
+        sites.isolated.add(original)
+        sites.administrator.set_access(original, is_down=True)
+    else:
+        sites.administrator.fence(original)
+    sites.invariants.promoted = _copy_cluster(sites, original, Source(how % len(Source)))
+
+
+def _clone_cluster(sites: TwoSites, site: Site, how: int) -> None:
+    if (original := _original(sites)) in sites.serving():
+        sites.invariants.promoted = original
+        sites.clone = _copy_cluster(sites, original, Source(how % len(Source)))
+        sites.note(sites.clone, "cloned")
+
+
+def _newest(sites: TwoSites) -> Site:
+    return sites.clone or sites.invariants.promoted
+
+
+def _follow_runbook(sites: TwoSites, site: Site, how: int) -> None:
+    """Follow the status of the new cluster until it serves, or for only a few steps."""
+    site = _newest(sites)
+    for _ in range((6, 6, 6, 6, 6, 3, 2, 1)[how]):
+        sites.run(UNTIL_IDLE, with_members=True)
+        if site in sites.serving() and not offers_failover(site):
+            return
+        sites.administrator.follow_advice(site, takes_risks=True)
+
+
 # Locations
 
 
@@ -196,7 +291,7 @@ def _move(sites: TwoSites, site: Site, how: int) -> None:
     """Move to an empty location or to a copy. The other site stays, or follows now or after a while."""
     destination = Bucket()
     if how % 2:
-        destination.objects = dict(sites.administrator.destinations[site][-1].objects)
+        destination.put_copies(sites.administrator.destinations[site][-1].objects)
     sites.administrator.apply_archive(site, destination)
     if how >= 4:
         sites.run(UNTIL_IDLE if how >= 6 else 0)
@@ -205,7 +300,7 @@ def _move(sites: TwoSites, site: Site, how: int) -> None:
 
 def _copy_bucket(sites: TwoSites, site: Site, how: int) -> None:
     copy = Bucket()
-    copy.objects = dict(sites.administrator.destinations[site][-1].objects)
+    copy.put_copies(sites.administrator.destinations[site][-1].objects)
     sites.bucket.other_locations.append(copy)
 
 
@@ -225,7 +320,7 @@ def _foreign_objects() -> dict[str, bytes]:
 
 def _use_foreign_location(sites: TwoSites, site: Site, how: int) -> None:
     destination = Bucket()
-    destination.objects = dict(_foreign_objects())
+    destination.put_copies(_foreign_objects())
     sites.administrator.apply_archive(site, destination)
 
 
@@ -275,6 +370,16 @@ SITE_EVENTS: dict[str, Callable[[TwoSites, Site, int], None]] = {
     "lose status": lambda sites, site, how: site.lose_status(),
     "restore status": _restore_status,
     "change image": _change_image,
+    "replace node": _replace_node,
+    "stop archiving": _stop_archiving,
+    "replace cluster": _replace_cluster,
+    "replace running cluster": lambda sites, site, how: _replace_cluster(sites, site, how, keeps_running=True),
+    "clone cluster": _clone_cluster,
+    "new prefix": lambda sites, site, how: sites.administrator.apply_archive(_newest(sites), Bucket()),
+    "no access yet": lambda sites, site, how: sites.administrator.set_access(_newest(sites), is_down=True),
+    "grant access": lambda sites, site, how: sites.administrator.repair(_newest(sites)),
+    "runbook": _follow_runbook,
+    "original returns": lambda sites, site, how: sites.administrator.repair(sites.other(_newest(sites))),
     "move": _move,
     "copy bucket": _copy_bucket,
     "revert move": _revert_move,

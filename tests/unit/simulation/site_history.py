@@ -13,6 +13,7 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.archive import ArchiveOrder, Task
 from ccf_operator.domain import effects as fx
 from ccf_operator.domain.observation import ArchiveView, DecisionView, Observation
+from ccf_operator.model.labels import ARCHIVE_ANNOTATION
 from unit.simulation.archive_pods import ArchivePod
 from unit.simulation.bucket_model import Bucket, Connection
 from unit.simulation.ccf_model import digest, service_of
@@ -22,11 +23,16 @@ _DESTINATION = {"s3": {"bucket": "ledgers", "credentialsSecretRef": {"name": "bu
 
 
 class Site(History):
-    def __init__(self, bucket: Bucket, name: str | None, nodes: int = 3, **spec: object) -> None:
+    def __init__(self, bucket: Bucket, name: str | None, nodes: int = 3, *, region: str = "", **spec: object) -> None:
         super().__init__(nodes, **spec)
         self.name, self.bucket, self.connection = name, bucket, Connection(bucket)
-        self.cluster.network_uid = digest(str(name))[:8] + self.cluster.network_uid[8:]
-        self.ccf.written = int(digest(str(name))[:4], 16) * 10**6  # Entries are unique among all sites.
+        self.region = region or str(name)
+        """Tells two clusters apart whose CCFArchives have the same site name, or none."""
+        self.restores = 0
+        self.copied_from: str | None = None
+        """The UID of the CCFNetwork whose volumes were last restored here."""
+        self.cluster.network_uid = digest(self.region)[:8] + self.cluster.network_uid[8:]
+        self.ccf.written = int(digest(self.region)[:4], 16) * 10**6  # Entries are unique among all sites.
         settings = CCFArchiveSpec.model_validate({"network": "bank", "site": name, "destination": _DESTINATION})
         self.archive: ArchiveView | None = ArchiveView("bank", settings)
         self.archive_pods: dict[str, ArchivePod] = {}
@@ -41,6 +47,14 @@ class Site(History):
     @property
     def role(self) -> SiteRole | None:
         return self.status.archive.role if self.status.archive is not None else None
+
+    @property
+    def cluster_name(self) -> str:
+        """The name of the current cluster. Each restore creates another one."""
+        return f"{self.region}-{self.restores}"
+
+    def volumes_with_memory(self) -> set[str]:
+        return {name for name, volume in self.cluster.claims.items() if ARCHIVE_ANNOTATION in volume.annotations}
 
     def observe(self, between: Callable[[], object] = lambda: None) -> Observation:
         self.now = self.bucket.now
@@ -123,6 +137,7 @@ class Site(History):
             prefix = f"other-{self.bucket.other_locations.index(bucket)}"
             self._other_locations.setdefault(prefix, Connection(bucket))
             bucket.now = self.bucket.now
+            bucket.has_conditional_writes = self.bucket.has_conditional_writes
         self.archive.spec.destination.prefix = prefix
 
     def fail_over(self, fenced_site: str | None) -> None:

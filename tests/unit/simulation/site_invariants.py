@@ -10,8 +10,11 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ccf_operator.api.decision import Action, DecisionState
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.backup.archive import records
-from ccf_operator.backup.archive.records import Claim, Handover
+from ccf_operator.backup.archive.log import RECORD_PATH, record_path
+from ccf_operator.backup.archive.records import Claim, Handover, Head, Record
+from unit.simulation.bucket_model import Bucket
 from unit.simulation.ccf_model import (
     OPEN,
     Entry,
@@ -24,23 +27,22 @@ from unit.simulation.ccf_model import (
     service_of,
     status_of,
 )
+from unit.simulation.kubernetes_model import Claim as Volume
 from unit.simulation.kubernetes_model import Violation
 from unit.simulation.member_endpoint import requested_service
+from unit.simulation.site_excuses import COPY_WARNING, ExcusedFork, Excuses
 from unit.simulation.site_history import Site
 
 if TYPE_CHECKING:
     from unit.simulation.two_sites import TwoSites
 
 
-class ApprovedFork(Exception):
-    """The administrator accepted the risk of a fork, and it happened. No promise applies afterwards."""
-
-
 @dataclass(frozen=True)
 class Commit:
     """Where a client saw a transaction committed."""
 
-    site: str
+    site: Site
+    uid: str
     service: str
     seqno: int
 
@@ -50,7 +52,8 @@ class Consent:
     """The possible loss that a site showed before a decision, which covers only the transactions of that time."""
 
     action: Action
-    site: str
+    site: Site
+    uid: str
     text: str
     entries: frozenset[Entry]
 
@@ -67,11 +70,10 @@ def is_ready(site: Site) -> bool:
     return any(condition.type == "Ready" and condition.status == "True" for condition in site.status.conditions)
 
 
-def local_ledgers(site: Site) -> list[Log]:
-    """Return the ledgers on a site's PVCs."""
+def ledgers_on(volumes: dict[str, Volume]) -> list[Log]:
     return [
         read_lineage(volume.generations[number] for number in (*volume.lineages.get(last, ()), last)) or []
-        for volume in site.cluster.claims.values()
+        for volume in volumes.values()
         for last in volume.generations
     ]
 
@@ -84,17 +86,16 @@ class SiteInvariants:
     def __init__(self, sites: TwoSites) -> None:
         self._sites = sites
         self.promoted = sites.sites[0]
-        """The site that the latest failover or handover gave the service to, at any location."""
+        """The site that the latest failover, handover or replacement gave the service to, at any location."""
         self.latest_location = sites.bucket
         """The location to which that site has last written."""
         self.unfenced: set[str | None] = set()
         """The services that were open when the administrator falsely confirmed that their site was fenced."""
-        self.may_fork = False
-        """Whether the administrator has knowingly risked a fork."""
+        self.excuses = Excuses(sites)
         self._committed: dict[Entry, Commit] = {}
         """The client transactions that every later service must have."""
         self._consents: list[Consent] = []
-        self._failovers: dict[str, list[Consent]] = {site.name: [] for site in sites.sites}
+        self._failovers: dict[Site, list[Consent]] = {site: [] for site in sites.sites}
         """The Failover decisions whose claims have not been written. They approve nothing yet."""
         self._seen: dict[str | None, int] = {}
         """The highest committed seqno of each service that has opened."""
@@ -103,52 +104,108 @@ class SiteInvariants:
         """For each recovered service, what its site's volumes and archive held when the operator chose it."""
         self._hindered: set[Site] = set()
         """The sites whose current recovery has met a fault that can put a ledger out of reach."""
-        self._was_warned = False
-        self._were_apart = False
-        """Whether the sites have ever lacked a common location. Until then, no warning excuses a fork."""
+        self._networks: dict[str, tuple[Site, str]] = {}
+        """The site and the cluster of each CCFNetwork, by UID."""
+        self._entitled: set[str] = set()
+        """The clusters that have taken an archive over after a Failover decision or a handover."""
+        self._branches: dict[str, set[Entry]] = {}
+        """The committed entries of each service, including those of its ancestors."""
+        self._challenged: set[Site] = set()
+        """The unmarked restores whose original has run with access to its bucket since the approval."""
 
     def record_consent(self, site: Site, action: Action, sentences: list[str]) -> None:
-        consent = Consent(action, site.name, " ".join(sentences), frozenset(self._committed))
-        (self._failovers[site.name] if action is Action.FAILOVER else self._consents).append(consent)
+        consent = Consent(action, site, site.cluster.network_uid, " ".join(sentences), frozenset(self._committed))
+        if action is Action.FAILOVER:
+            self._failovers[site].append(consent)
+            self._check_names_archived_branch(consent)
+            return
+        self._consents.append(consent)
+        if site is not self._sites.clone:
+            self.excuses.record_approval(site, consent.text)
 
     def record_hindrance(self, site: Site) -> None:
         self._hindered.add(site)
 
+    def is_hindered(self, site: Site) -> bool:
+        return site in self._hindered
+
+    def forget(self, site: Site) -> None:
+        """Forget the decisions of a cluster that is gone with its volumes."""
+        self.excuses.forget(site)
+        self._failovers[site].clear()
+        self._challenged.discard(site)
+
     def check(self) -> None:
         """Check what must hold at every moment."""
         sites = self._sites
-        self._were_apart |= len(set(map(sites.location, sites.sites))) > 1
-        self._read_uploads()
-        self.may_fork |= self._was_warned and self._were_apart
         for site in sites.sites:
-            self._record_faults(site)
-            self._check_offer(site)
-            self._record_commits(site)
-
-    def _read_uploads(self) -> None:
-        by_name = {site.name: site for site in self._sites.sites}
-        for bucket in self._sites.locations:
+            self._networks[site.cluster.network_uid] = site, site.cluster_name
+        for bucket in sites.locations:
             while bucket.uploaded:
                 path, content = bucket.uploaded.pop(0)
-                if not path.removeprefix("archive/").isdigit():
-                    continue
-                record = records.load(content, path)
-                writer = by_name[record.head.ownership.owner.name.partition("/")[0]]  # A closing claim adds its cause.
-                if isinstance(record.change, Handover):
-                    self.promoted = by_name[record.change.to_site]
-                    self._sites.note(writer, "handover written")
-                elif isinstance(record.change, Claim) and record.change.fenced_epoch is not None:
-                    self._record_takeover(writer)
-                if writer is self.promoted and bucket is self._sites.location(writer):
-                    self.latest_location = bucket
+                if RECORD_PATH.fullmatch(path):
+                    self._read_upload(bucket, records.load(content, path))
+        self.excuses.update()
+        for site in sites.in_use:
+            self._record_faults(site)
+            if site is sites.clone:
+                self._check_clone(site)
+            else:
+                self._check_offer(site)
+                self._record_commits(site)
 
-    def _record_takeover(self, site: Site) -> None:
-        if failovers := self._failovers[site.name]:
-            self.promoted = site
-            self._was_warned |= any("fork" in consent.text for consent in failovers)
-            self._consents += failovers
-            failovers.clear()
-            self._sites.note(site, "failover claimed")
+    def _read_upload(self, bucket: Bucket, record: Record) -> None:
+        owner = record.head.ownership.owner
+        writer, cluster = self._networks[owner.uid]
+        if writer.name is None and owner.name is not None:
+            raise Violation(f"unnamed network has a name: {writer.region} writes as {owner.name}")
+        if isinstance(record.change, Handover):
+            self.promoted = self._sites.other(writer)
+            self._sites.note(writer, "handover written")
+        elif isinstance(record.change, Claim) and record.change.fenced_epoch is not None and self._failovers[writer]:
+            self._entitled.add(cluster)
+            self._record_takeover(writer, bucket)
+        self._check_may_write(bucket, record.head)
+        if bucket is self._sites.location(writer):
+            self.excuses.record_upload(writer, bucket)
+            if writer is self.promoted and record.head.service is not None:
+                self.latest_location = bucket
+
+    def _check_may_write(self, bucket: Bucket, head: Head) -> None:
+        """A network that was deleted and applied again in one cluster keeps its archive. Any other needs a decision."""
+        if (before := _head_at(bucket, record_path(head.number - 1))) is None:
+            return
+        writer, cluster = self._networks[head.ownership.owner.uid]
+        if writer.name is not None and before.ownership.handed_to == writer.name:
+            self._entitled.add(cluster)
+        if self._networks.get(before.ownership.owner.uid) != (writer, cluster) and cluster not in self._entitled:
+            raise Violation(f"archive taken without a failover: {writer.region} writes record {head.number}")
+
+    def _record_takeover(self, site: Site, bucket: Bucket) -> None:
+        failovers = self._failovers[site]
+        self.promoted = site
+        self.excuses.record_takeover(site, bucket, " ".join(consent.text for consent in failovers))
+        self._consents += failovers
+        failovers.clear()
+        self._challenged.discard(site)
+        self._sites.note(site, "failover claimed while serving" if serving_node(site) else "failover claimed")
+
+    def _check_names_archived_branch(self, failover: Consent) -> None:
+        """A failover at a site that serves keeps that ledger, and discards whatever else the archive has."""
+        if (primary := serving_node(failover.site)) is None:
+            return
+        archived = self._sites.archived(failover.site)
+        is_discarded = any(entry.what.startswith("write") for entry in set(archived) - set(primary.log))
+        if is_discarded and service_of(archived)[:8] not in failover.text:
+            raise Violation(f"unnamed branch: {failover.site.region} discards service {service_of(archived)[:8]}")
+
+    def _check_clone(self, site: Site) -> None:
+        if site.status.attempt is None or not requested_service(site.status):
+            return
+        texts = (it.text for it in self._consents if self._networks[it.uid] == (site, site.cluster_name))
+        if not any(COPY_WARNING in text for text in texts):
+            raise Violation(f"fork: the clone at {site.region} offers a service without a warning")
+        self._sites.counts["clone offered with a warning"] += 1
 
     def _record_faults(self, site: Site) -> None:
         is_cut_off = site.archive is None or site.connection.is_down or site.connection.is_read_only
@@ -156,6 +213,9 @@ class SiteInvariants:
             self._hindered.add(site)
         elif site.status.attempt is None and site.status.promotion is None:
             self._hindered.discard(site)
+        is_at_work = site not in self._sites.offline and (site.processes() or site.status.attempt)
+        if (is_at_work or serving_node(site)) and not site.connection.is_down:
+            self._challenged |= self.excuses.unmarked - {site}
 
     def _record_commits(self, site: Site) -> None:
         for process in site.ccf.processes.values():
@@ -166,13 +226,15 @@ class SiteInvariants:
                 self._record_opening(site, process)
             for seqno, entry in enumerate(ledger[self._seen[service] :], self._seen[service] + 1):
                 if entry.what.startswith("write"):
-                    self._committed[entry] = Commit(site.name, service, seqno)
+                    self._committed[entry] = Commit(site, site.cluster.network_uid, service, seqno)
+                    self._branches[service].add(entry)
             self._seen[service] = max(self._seen[service], len(ledger))
 
     def _record_opening(self, site: Site, primary: Process) -> None:
         self._check_successor(site, primary.log)
         service = service_of(primary.log)
         self._seen[service] = max(seqno for seqno, entry in enumerate(primary.log) if entry.service)
+        self._branches[service] = set(primary.log)
         self._sites.note(site, "service opened", f"{service[:8]} after seqno {self._seen[service]}")
         if lost := self._committed.keys() - set(primary.log):
             self._sites.note(site, "approved loss", sorted(self._committed[entry].seqno for entry in lost))
@@ -185,13 +247,14 @@ class SiteInvariants:
             return
         service = service_of(winner.log)
         if service not in self._available:
-            self._available[service] = set(self._sites.archived(site)).union(*local_ledgers(site))
+            self._available[service] = set(self._sites.archived(site)).union(*ledgers_on(site.cluster.claims))
+            self.excuses.record_choice(site)
         if service == requested_service(site.status) and service not in self._offered:
             self._offered.add(service)
             self._check_successor(site, winner.log)
             is_reported = attempt.approval is not None and attempt.approval.possible_loss
             if self._committed.keys() - set(winner.log) and not is_reported:
-                raise Violation(f"unreported loss: {site.name} tells its members that nothing is lost")
+                raise Violation(f"unreported loss: {site.region} tells its members that nothing is lost")
 
     def _check_successor(self, site: Site, ledger: Log) -> None:
         """Check a service that the members are asked to open, or have opened."""
@@ -203,44 +266,82 @@ class SiteInvariants:
             if recoveries_in(process.log) or has_opened(process.log)
         }
         if (running - self.unfenced) & {*self._offered, *self._seen}:
-            raise self._fork(f"fork: {site.name} offers a service while the other site has one")
+            raise self.fork(f"fork: {site.region} offers a service while the other site has one")
         kept = set(ledger)
         for entry, commit in self._committed.items():
             if entry in kept:
                 continue
             consents = [consent for consent in self._consents if entry in consent.entries]
             what = f"seqno {commit.seqno} of service {commit.service[:8]}"
-            if not any(_covers(consent, commit, site, ledger) for consent in consents):
-                message = f"silent loss: {site.name} offers a service without {what}"
-                raise self._fork(message) if commit.site != site.name else Violation(message)
+            if not any(self._covers(consent, entry, site, ledger) for consent in consents):
+                message = f"silent loss: {site.region} offers a service without {what}"
+                raise self.fork(message) if commit.site is not site else Violation(message)
             is_waived = site in self._hindered and any(consent.action is Action.APPROVE for consent in consents)
             if entry in self._available.get(service_of(ledger), ()) and not is_waived:
                 where = "archive" if entry in self._sites.archived(site) else "volumes"
-                raise Violation(f"better ledger in the {where}: {site.name} discards {what}")
+                raise Violation(f"better ledger in the {where}: {site.region} discards {what}")
 
-    def _fork(self, message: str) -> Exception:
-        return ApprovedFork(message) if self.may_fork else Violation(message)
+    def _covers(self, consent: Consent, entry: Entry, site: Site, ledger: Log) -> bool:
+        """Return whether the approved text says that `site` may continue with `ledger`, which lacks this entry."""
+        commit = self._committed[entry]
+        is_named = any(key[:8] in consent.text and entry in branch for key, branch in self._branches.items())
+        is_tail = commit.service == previous_service(ledger)
+        if consent.action is Action.FAILOVER:
+            owner = f"site {commit.site.name}" if commit.site.name else "the archive's owner"
+            is_own_branch = commit.uid == consent.uid and not is_tail
+            return is_named or (f"transactions that {owner} committed after" in consent.text and not is_own_branch)
+        is_original = COPY_WARNING in consent.text and commit.site.name == site.name
+        is_known = is_named or is_tail or is_original or commit.site is site
+        return consent.site is site and bool(consent.text) and is_known
+
+    def fork(self, message: str) -> Exception:
+        excuse = self.excuses.find()
+        return ExcusedFork(excuse, message) if excuse is not None else Violation(message)
+
+    def _has_rival(self, site: Site) -> bool:
+        """Return whether a site that serves from copied volumes must give way to the owner of its archive."""
+        if (bucket := self._sites.location(site)) is None:
+            return False
+        head = _head_at(bucket, max(filter(RECORD_PATH.fullmatch, bucket.objects), default=""))
+        if head is None or site.copied_from is None or site.cluster_name in self._entitled:
+            return False
+        owner = head.ownership.owner.uid
+        is_active = site is self._sites.clone or site in self._challenged
+        return owner != site.cluster.network_uid and (is_active or owner != site.copied_from)
 
     def check_keeps_serving(self, site: Site, primary: Process | None) -> None:
-        """Check a reconcile before which `primary` served. Only a decision at its own site may stop the service."""
+        """Check a reconcile before which `primary` served. Only a rival or a local decision may stop the service."""
         if primary is None or primary.alive or serving_node(site) or service_of(primary.log) in self.unfenced:
+            return
+        if self._has_rival(site):
+            self._sites.note(site, "stopped for a rival")
             return
         is_ordered = any(
             decision.spec.action in (Action.START, Action.SWITCHOVER) and decision.state != DecisionState.REFUSED
             for decision in site.decisions
         )
         if not (service_of(primary.log) in site.given_up and (is_ordered or site.status.start or site.status.attempt)):
-            raise Violation(f"healthy service stopped: {site.name} reports {site.status.reason}")
+            raise Violation(f"healthy service stopped: {site.region} reports {site.status.reason}")
 
     def check_nothing_is_lost(self) -> None:
         [site] = self._sites.serving()
         if lost := self._committed.keys() - set(serving_node(site).log):
             raise Violation(f"silent loss: the final ledger lacks {len(lost)} transactions")
 
+    def check_forgets_archive(self, site: Site, before: NetworkStatus) -> None:
+        """When a serving network stops being a site, no volume may be left that would make it one again."""
+        if before.archive is None or site.status.archive is not None or not is_ready(site):
+            return
+        volumes = {volume.name for volume in site.status.volumes}
+        self._sites.note(site, "archive forgotten" + (" with spare volumes" if len(volumes) > site.spec.nodes else ""))
+        if remembering := volumes & site.volumes_with_memory():
+            raise Violation(f"stopped archive is remembered: by {sorted(remembering)}")
 
-def _covers(consent: Consent, commit: Commit, site: Site, ledger: Log) -> bool:
-    """Return whether the approved text says that `site` may continue with `ledger`, which lacks this transaction."""
-    if consent.action is Action.FAILOVER:
-        return f"transactions that site {commit.site} committed after" in consent.text
-    is_known = commit.site == site.name or commit.service == previous_service(ledger)
-    return consent.site == site.name and bool(consent.text) and (is_known or commit.service[:8] in consent.text)
+    def check_stays_unnamed(self) -> None:
+        [site] = self._sites.serving()
+        if site.name is None and site.status.archive is not None:
+            raise Violation(f"unnamed network has a role: {site.region} stays {site.role}")
+
+
+def _head_at(bucket: Bucket, path: str) -> Head | None:
+    return records.load(bucket.objects[path], path).head if path in bucket.objects else None

@@ -5,15 +5,22 @@ from __future__ import annotations
 from copy import deepcopy
 from dataclasses import dataclass
 
+from ccf_operator.api.restore_status import RestoredBackup
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.contract.volume_annotation import VolumeAnnotation, write_annotation
 from ccf_operator.domain.observation import DecisionView
+from ccf_operator.model import names
+from ccf_operator.model.labels import VOLUME_ANNOTATION
+from unit.simulation.ccf_model import Generation, Log, last_tx_id, recoveries_in, service_of
+from unit.simulation.invariants import Invariants
 from unit.simulation.kubernetes_model import Claim
 from unit.simulation.site_history import Site
 
 
 @dataclass(frozen=True)
 class ClusterBackup:
+    uid: str
     spec: CCFNetworkSpec
     status: NetworkStatus
     volumes: dict[str, Claim]
@@ -21,7 +28,13 @@ class ClusterBackup:
 
 
 def back_up(site: Site) -> ClusterBackup:
-    return ClusterBackup(site.spec, site.status, deepcopy(site.cluster.claims), tuple(site.decisions))
+    volumes = deepcopy(site.cluster.claims)
+    return ClusterBackup(site.cluster.network_uid, site.spec, site.status, volumes, tuple(site.decisions))
+
+
+def manifests_of(site: Site) -> ClusterBackup:
+    """Return what Git has of a site."""
+    return ClusterBackup(site.cluster.network_uid, site.spec, NetworkStatus(), {}, ())
 
 
 def restore(site: Site, backup: ClusterBackup, *, with_status: bool) -> None:
@@ -38,5 +51,39 @@ def restore(site: Site, backup: ClusterBackup, *, with_status: bool) -> None:
     for volume in cluster.claims.values():
         volume.uid += f"-{cluster.network_uid[:8]}"
     site.spec = backup.spec
+    site.copied_from = backup.uid
+    site.restores += 1
     if with_status:
         site.restore_status(backup.status)
+
+
+def prepare_cluster(site: Site, original: Site) -> None:
+    """Let the checks of an empty cluster know the services and the nodes of the one that it copies."""
+    site.invariants = Invariants()
+    site.invariants.record_services_of(original.invariants)
+    site.committed.clear()
+    for name, process in deepcopy(original.ccf.processes).items():
+        process.terminate()
+        site.ccf.processes[name] = process
+
+
+def restore_ledger(site: Site, ledger: Log, backup_name: str) -> None:
+    """Add the PVC that `spec.restore` leaves when it has restored a backup or an archive."""
+    name = names.restored_volume("bank", site.cluster.network_uid)
+    site.cluster.create_claim(name)
+    volume = site.cluster.claims[name]
+    volume.machine = "m0"
+    volume.generations[0] = Generation(0, list(ledger), synced=len(ledger))
+    annotation = VolumeAnnotation(
+        network_uid=site.copied_from,
+        next_generation=1,
+        service_certificate=f"PEM {service_of(ledger)}",
+        service_key=service_of(ledger),
+        first_service_key=ledger[0].service,
+        recovery_count=recoveries_in(ledger),
+        high_water_mark=last_tx_id(ledger),
+        final=True,
+        backup=RestoredBackup(name=backup_name, tx_id=last_tx_id(ledger)),
+    )
+    volume.annotations[VOLUME_ANNOTATION] = write_annotation(annotation)
+    site.invariants.record_archived(service_of(ledger), last_tx_id(ledger))

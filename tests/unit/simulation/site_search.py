@@ -12,12 +12,12 @@ from random import Random
 from unit.simulation.events import Event, event_sequence
 from unit.simulation.seeded_search import search_seeds, shrink
 from unit.simulation.site_events import EAST, WEST, apply_events
-from unit.simulation.site_invariants import ApprovedFork
-from unit.simulation.two_sites import TwoSites, following
+from unit.simulation.site_excuses import ExcusedFork
+from unit.simulation.two_sites import Layout, TwoSites, following
 
 _PREPARED = ("back up cluster", ("back up cluster", WEST, 0), "copy bucket", "draft failover", "write", "run")
 _REPLACED = (*_PREPARED, "lose site", "failover", "run with members")
-STARTS = {
+_STANDBY_STARTS = {
     "west follows": _PREPARED,
     "both have moved": (*_PREPARED, ("move", EAST, 6), "write", "run"),
     "west follows a copy": (*_PREPARED, ("move", WEST, 1), "run"),
@@ -32,6 +32,17 @@ STARTS = {
     "east is superseded": (*_REPLACED, "toggle standby", "repair", "run"),
     "east follows": (*_REPLACED, "repair", "run"),
 }
+_ALONE = ("back up cluster", "copy bucket", "write", "run")
+_SINGLE_STARTS = {
+    "east is alone": _ALONE,
+    "east has a spare volume": (*_ALONE, "replace node", "back up cluster", "write", "run"),
+    "east is recovering": (*_ALONE, "crash nodes", "run"),
+    "east has recovered": (*_ALONE, "crash nodes", "runbook", "write", "run"),
+    "east was applied again": (*_ALONE, "recreate network", "runbook", "back up cluster", "write", "run"),
+    "east has moved": (*_ALONE, "move", "run", "write", "run"),
+    "east was rebuilt": (*_ALONE, "replace cluster", "runbook", ("back up cluster", WEST, 0), "write", "run"),
+}
+STARTS = _STANDBY_STARTS | _SINGLE_STARTS
 """The events before a history. Each process runs them only once."""
 
 _NODE_FAULTS = ("crash nodes", "crash operator", "stop operator", "lose site", "kill", "partition", "late", "members")
@@ -47,6 +58,10 @@ _THEMES = (
     ("merge late", "draft failover", "delete decisions", "apply decisions again", "aborted failover", "abort"),
 )
 """A history draws its faults from a few of these, which makes it likely that related faults meet."""
+_SINGLE_THEMES = (
+    *(tuple(kind for kind in theme if kind != "toggle standby") for theme in _THEMES),
+    ("stop archiving", "stop archiving", "apply archive", "crash nodes", "back up cluster"),
+)
 
 
 @dataclass(frozen=True)
@@ -54,11 +69,45 @@ class Script:
     start: str
     events: list[Event]
     nodes: int = 1
+    layout: str = Layout.STANDBY.value
 
 
 def script_of(seed: int, *, is_truthful: bool = True) -> Script:
-    """Return a few rounds, in each of which faults surround a reason to move or to recover the service."""
+    """An even seed gives two named sites, and an odd one a single site."""
     random = Random(seed)
+    return _single_site_script(random) if is_truthful and seed % 2 else _standby_script(random, is_truthful)
+
+
+def _draw(random: Random, steps: tuple[tuple[str, ...], ...]) -> list[Event]:
+    return [Event(random.choice(kinds), random.randrange(16), random.randrange(8)) for kinds in steps]
+
+
+def _single_site_script(random: Random) -> Script:
+    """Return a few rounds, in each of which faults surround the replacement or the cloning of the cluster."""
+    themes = [*random.sample(_SINGLE_THEMES, 2), ("write",)]
+    events = []
+    for _ in range(random.choice((1, 1, 1, 2))):
+        steps = (
+            random.choice(themes),
+            ("run", "run", "advice"),
+            (*["replace cluster"] * 4, "replace running cluster", "clone cluster", "crash nodes"),
+            random.choice((("new prefix", "write"), ("no access yet",), random.choice(themes))),
+            ("runbook",),
+            random.choice(themes),
+            ("grant access", "grant access", "original returns"),
+            ("run", "runbook"),
+            ("original returns", "write"),
+            random.choice(themes),
+            ("run", "run with members", "advice"),
+        )
+        events += _draw(random, steps)
+    layout = random.choice((*[Layout.NAMED, Layout.UNNAMED] * 3, Layout.UNCONDITIONAL))
+    start = random.choice(("east is alone", *_SINGLE_STARTS))
+    return Script(start, events, nodes=3 if random.random() < 0.08 else 1, layout=layout.value)
+
+
+def _standby_script(random: Random, is_truthful: bool) -> Script:
+    """Return a few rounds, in each of which faults surround a reason to move or to recover the service."""
     themes = (
         random.sample(_THEMES, random.choice((2, 2, 3))) if is_truthful else (_NODE_FAULTS, _STORE_FAULTS, ("abort",))
     )
@@ -75,16 +124,16 @@ def script_of(seed: int, *, is_truthful: bool = True) -> Script:
             ("repair", *random.choice(themes)),
             ("run", "run with members", "advice"),
         )
-        events += [Event(random.choice(kinds), random.randrange(16), random.randrange(8)) for kinds in steps]
-    start = random.choice(("west follows", "east follows", *STARTS)) if is_truthful else "west follows"
+        events += _draw(random, steps)
+    start = random.choice(("west follows", "east follows", *_STANDBY_STARTS)) if is_truthful else "west follows"
     return Script(start, events, nodes=3 if random.random() < 0.06 else 1)
 
 
 @cache
-def _after(steps: tuple[str | tuple[str, int, int], ...], nodes: int) -> TwoSites:
+def _after(steps: tuple[str | tuple[str, int, int], ...], nodes: int, layout: Layout) -> TwoSites:
     """Return the sites after these steps. It continues from the longest start that they begin with."""
     done = max((start for start in STARTS.values() if start == steps[: len(start)] != steps), key=len, default=())
-    sites = _after(done, nodes).copy() if done else following(nodes)
+    sites = _after(done, nodes, layout).copy() if done else following(nodes, layout)
     apply_events(sites, event_sequence(*steps[len(done) :]))
     sites.counts.clear()
     sites.trace.clear()
@@ -92,7 +141,7 @@ def _after(steps: tuple[str | tuple[str, int, int], ...], nodes: int) -> TwoSite
 
 
 def start_of(script: Script) -> TwoSites:
-    return _after(STARTS[script.start], script.nodes).copy()
+    return _after(STARTS[script.start], script.nodes, Layout(script.layout)).copy()
 
 
 def play(script: Script) -> tuple[TwoSites, Exception | None]:
@@ -100,10 +149,11 @@ def play(script: Script) -> tuple[TwoSites, Exception | None]:
     sites = None
     try:
         sites = start_of(script)
+        sites.counts[f"layout {script.layout}"] += 1
         apply_events(sites, script.events)
         sites.finish()
-    except ApprovedFork:
-        sites.counts["approved fork"] += 1
+    except ExcusedFork as fork:
+        sites.counts[f"excused fork: {fork.args[0]}"] += 1
     except Exception as error:
         return sites or following(script.nodes), error
     return sites, None
@@ -114,7 +164,7 @@ def replay(script: Script) -> bool:
     sites, error = play(script)
     print(*sites.trace, script, sep="\n")
     if error is not None:
-        print(*(f"{site.name} advises: {site.status.next_step}" for site in sites.sites), sep="\n")
+        print(*(f"{site.region} advises: {site.status.next_step}" for site in sites.sites), sep="\n")
         print(*traceback.format_exception(error, limit=-3), sep="")
     return error is None
 

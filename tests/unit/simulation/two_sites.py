@@ -1,4 +1,4 @@
-"""Runs two sites that share only their object storage, and checks the invariants that span both."""
+"""Runs two clusters that share only their object storage, and checks the invariants that span both."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from collections import Counter
 from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta
+from enum import StrEnum
 from functools import cache
 
 from ccf_operator.api.reasons import Reason
@@ -28,12 +29,33 @@ _IDLE_SECONDS = 16
 """How far the clock advances when nothing changes. This is longer than the operator's first retries."""
 
 
+class Layout(StrEnum):
+    """Without a standby, the second cluster is vacant until it replaces or clones the first."""
+
+    STANDBY = "standby"
+    NAMED = "named"
+    UNNAMED = "unnamed"
+    UNCONDITIONAL = "unnamed, without conditional writes"
+
+
 class TwoSites:
-    def __init__(self, nodes: int) -> None:
+    def __init__(self, nodes: int, layout: Layout) -> None:
         self.bucket = Bucket()
-        east, _ = self.sites = Site(self.bucket, "east", nodes), Site(self.bucket, "west", nodes, standby=True)
+        self.bucket.has_conditional_writes = layout is not Layout.UNCONDITIONAL
+        self.has_standby = layout is Layout.STANDBY
+        name = "east" if layout in (Layout.STANDBY, Layout.NAMED) else None
+        east = Site(self.bucket, name, nodes, region="east")
+        west = Site(self.bucket, "west" if self.has_standby else name, nodes, region="west", standby=True)
+        self.sites = east, west
         east.run_to_completion()
-        east.spec = east.spec.model_copy(update={"standby": True})
+        if self.has_standby:
+            east.spec = east.spec.model_copy(update={"standby": True})
+        self.vacant: Site | None = None if self.has_standby else west
+        """The cluster that has no CCFNetwork."""
+        self.clone: Site | None = None
+        """The cluster with a copy that is not meant to replace the original. It has no clients."""
+        self.isolated: set[Site] = set()
+        """The sites that still run, but that reach neither their bucket nor any person."""
         self.offline: set[Site] = set()
         """The sites whose operator is not running."""
         self.counts = Counter[str]()
@@ -50,6 +72,10 @@ class TwoSites:
 
     def other(self, site: Site) -> Site:
         return self.sites[site is self.sites[0]]
+
+    @property
+    def in_use(self) -> list[Site]:
+        return [site for site in self.sites if site is not self.vacant]
 
     def serving(self) -> list[Site]:
         return [site for site in self.sites if serving_node(site) is not None]
@@ -73,7 +99,7 @@ class TwoSites:
 
     def note(self, site: Site, what: str, detail: object = "") -> None:
         self.counts[what] += 1
-        self.trace.append(f"  {self.bucket.now:%d %H:%M:%S} {site.name}: {what} {detail}")
+        self.trace.append(f"  {self.bucket.now:%d %H:%M:%S} {site.region}: {what} {detail}")
 
     def pass_time(self, seconds: float) -> None:
         """Advance the clock. The active site's pods run first, because they would have signalled all the time."""
@@ -85,19 +111,20 @@ class TwoSites:
 
     def write(self) -> None:
         for site in self.serving():
-            site.write()
+            if site not in self.isolated:
+                site.write()
         self.invariants.check()
 
     def run(self, rounds: int, *, with_members: bool = False, waits: bool = True) -> None:
         """Let the operators and the pods work. If they become idle, wait once for their timers, and then return."""
         states = []
         for _ in range(rounds):
-            has_worked = [self._step(site, with_members) for site in self.sites]
+            has_worked = [self._step(site, with_members) for site in self.in_use]
             states.append([(site.status.message, site.cluster.outline()) for site in self.sites])
             if any(has_worked) and states.count(states[-1]) <= _RETRY_ROUNDS:
                 continue
             states.clear()
-            waiting = [site for site in self.sites if site not in self.offline and not is_ready(site)]
+            waiting = [site for site in self.in_use if site not in self.offline and not is_ready(site)]
             if not (waits and waiting):
                 self._check_ready_sites_serve()
                 return
@@ -134,22 +161,25 @@ class TwoSites:
             self.note(site, f"reason {status.reason}", f"({site.role}) {status.message}")
         self.invariants.check()
         self.invariants.check_keeps_serving(site, primary)
+        self.invariants.check_forgets_archive(site, before)
 
     def _check_ready_sites_serve(self) -> None:
         def is_wrong() -> bool:
             can_know = not (self.offline or any(site.paused_tasks for site in self.sites))
-            return can_know and all(map(is_ready, self.sites)) and not self.serving()
+            return can_know and all(map(is_ready, self.in_use)) and not self.serving()
 
         for seconds in (0, 60, 1200, 0, 0):
             if not is_wrong():
                 return
             self.pass_time(seconds)
-            for site in self.sites:
+            for site in self.in_use:
                 self.reconcile(site)
         raise Violation("both sites are Ready, and neither serves")
 
     def serve_requests(self, site: Site) -> None:
         """The members do what a site's status asks of them. Clients use a service as soon as it opens."""
+        if site in self.isolated:
+            return
         if site.status.attempt is not None and requested_service(site.status) and serving_node(site) is None:
             site.accept()
             site.submit_shares()
@@ -162,23 +192,29 @@ class TwoSites:
         self.administrator.fail_over(site, is_truthful=False)
 
     def finish(self) -> None:
-        """Repair all faults, and follow the advice. One site must then serve, and the other must have its ledger."""
+        """Repair all faults, and follow the advice. One site must then serve and archive, and any standby must follow."""
         self.trace.append("finish")
         for turn in range(16):
             self.administrator.repair_all()
             self.run(UNTIL_IDLE, with_members=True, waits=turn > 2)
             if self._is_settled():
                 self.invariants.check_nothing_is_lost()
+                self.invariants.check_stays_unnamed()
                 return
+            if turn >= 4 and len(self.serving()) > 1:
+                raise self.invariants.fork("fork: both sites keep serving")
             self.administrator.restore_order(turn)
             self.pass_time(1000 if turn % 4 == 3 else 40)
-        raise Violation(f"the sites stay {' and '.join(sorted(site.status.reason for site in self.sites))}")
+        raise Violation(f"the sites stay {' and '.join(sorted(site.status.reason for site in self.in_use))}")
 
     def _is_settled(self) -> bool:
         if len(serving := self.serving()) != 1:
             return False
         [active] = serving
         standby = self.other(active)
+        if not self.has_standby:
+            is_down = standby is self.vacant or (standby.status.is_superseded and not standby.processes())
+            return is_down and active.is_healthy() and self.archived(active) == serving_node(active).log
         if not (active.is_healthy() and is_ready(standby) and standby.status.reason == Reason.FOLLOWING):
             return False
         ledger = serving_node(active).log
@@ -207,13 +243,13 @@ def _update_archive_status(site: Site) -> None:
 
 
 @cache
-def _following(nodes: int) -> TwoSites:
-    sites = TwoSites(nodes)
+def _following(nodes: int, layout: Layout) -> TwoSites:
+    sites = TwoSites(nodes, layout)
     sites.write()
     sites.finish()
     return sites
 
 
-def following(nodes: int) -> TwoSites:
-    """Return an active site, east, and its standby, west."""
-    return _following(nodes).copy()
+def following(nodes: int, layout: Layout = Layout.STANDBY) -> TwoSites:
+    """Return an active site, east, and its standby or a vacant cluster, west."""
+    return _following(nodes, layout).copy()

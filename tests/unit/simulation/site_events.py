@@ -6,7 +6,6 @@ from collections.abc import Callable
 from enum import IntEnum
 from functools import cache
 
-from ccf_operator.api.restore_status import ARCHIVE_NAME
 from ccf_operator.contract.archive import Task
 from unit.simulation.bucket_model import Bucket, Upload
 from unit.simulation.ccf_model import has_opened, last_tx_id
@@ -152,6 +151,7 @@ def _recreate_network(sites: TwoSites, site: Site, how: int) -> None:
     """Delete the CCFNetwork and apply it again, perhaps before its CCFArchive. Its finalizer needs a working site."""
     sites.administrator.repair(site)
     site.delete_and_apply()
+    edit_spec(site, restore=None)
     sites.note(site, "network recreated")
     if how % 2:
         _delete_archive(sites, site, how // 2)
@@ -244,10 +244,10 @@ def _copy_cluster(sites: TwoSites, original: Site, source: Source) -> Site:
     administrator.destinations[site] = list(administrator.destinations[original])
     administrator.apply_archive(site)
     if source is Source.ARCHIVE and has_opened(ledger := sites.archived(site)):
-        restore_ledger(site, ledger, ARCHIVE_NAME)
+        restore_ledger(site, ledger, is_archive=True)
     elif source is Source.BACKUP and (ledgers := list(filter(has_opened, ledgers_on(backup.volumes)))):
         site.copied_from = backup.uid
-        restore_ledger(site, max(ledgers, key=last_tx_id), "monday")
+        restore_ledger(site, max(ledgers, key=last_tx_id), is_archive=False)
     sites.note(site, f"cluster built from {source.name}")
     return site
 

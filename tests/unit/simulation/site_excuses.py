@@ -26,7 +26,7 @@ class Excuse(StrEnum):
 
 
 class ExcusedFork(Exception):
-    """A fork has happened, for the reason in the first argument. No promise applies afterwards."""
+    """A fork has happened, for the reason in the first argument. The history ends there."""
 
 
 class Excuses:

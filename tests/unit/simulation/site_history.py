@@ -29,6 +29,7 @@ class Site(History):
         self.region = region or str(name)
         """Tells two clusters apart whose CCFArchives have the same site name, or none."""
         self.restores = 0
+        self.deleted_uids: set[str] = set()
         self.copied_from: str | None = None
         """The UID of the CCFNetwork whose volumes were last restored here."""
         self.cluster.network_uid = digest(self.region)[:8] + self.cluster.network_uid[8:]
@@ -115,6 +116,10 @@ class Site(History):
 
     def connection_to(self, prefix: str | None) -> Connection:
         return self._other_locations.get(prefix, self.connection)
+
+    def delete_and_apply(self) -> None:
+        self.deleted_uids.add(self.cluster.network_uid)
+        super().delete_and_apply()
 
     def apply_with_new_uid(self) -> None:
         super().apply_with_new_uid()

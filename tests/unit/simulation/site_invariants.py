@@ -172,13 +172,14 @@ class SiteInvariants:
                 self.latest_location = bucket
 
     def _check_may_write(self, bucket: Bucket, head: Head) -> None:
-        """A network that was deleted and applied again in one cluster keeps its archive. Any other needs a decision."""
+        """Only the archive of a network that was deleted can pass to another one without a decision."""
         if (before := _head_at(bucket, record_path(head.number - 1))) is None:
             return
         writer, cluster = self._networks[head.ownership.owner.uid]
         if writer.name is not None and before.ownership.handed_to == writer.name:
             self._entitled.add(cluster)
-        if self._networks.get(before.ownership.owner.uid) != (writer, cluster) and cluster not in self._entitled:
+        own_or_deleted = {head.ownership.owner.uid}.union(*(site.deleted_uids for site in self._sites.sites))
+        if before.ownership.owner.uid not in own_or_deleted and cluster not in self._entitled:
             raise Violation(f"archive taken without a failover: {writer.region} writes record {head.number}")
 
     def _record_takeover(self, site: Site, bucket: Bucket) -> None:
@@ -276,15 +277,33 @@ class SiteInvariants:
             if not any(self._covers(consent, entry, site, ledger) for consent in consents):
                 message = f"silent loss: {site.region} offers a service without {what}"
                 raise self.fork(message) if commit.site is not site else Violation(message)
-            is_waived = site in self._hindered and any(consent.action is Action.APPROVE for consent in consents)
-            if entry in self._available.get(service_of(ledger), ()) and not is_waived:
+            if entry not in self._available.get(service_of(ledger), ()):
+                continue
+            if (why := self._why_discarded(site, ledger, entry, consents)) is None:
                 where = "archive" if entry in self._sites.archived(site) else "volumes"
                 raise Violation(f"better ledger in the {where}: {site.region} discards {what}")
+            self._sites.counts[f"excused choice: {why}"] += 1
+
+    def _why_discarded(self, site: Site, ledger: Log, entry: Entry, consents: list[Consent]) -> str | None:
+        """Return why a recovery may lack an entry that its volumes or its archive have."""
+        approvals = [consent for consent in consents if consent.action is Action.APPROVE and consent.site is site]
+        if approvals and site in self._hindered:
+            return "a fault hid the better ledger"
+        is_backup = site.spec.restore is not None and site.spec.restore.archive is None
+        if is_backup and any("The archive " in approval.text for approval in approvals):
+            return "the administrator chose a backup"
+        writes = {kept for kept in ledger if kept.what.startswith("write")}
+        if any(writes - branch for consent in consents for branch in self._named_branches(consent, entry)):
+            return "the ledger had forked, and the approval names the other branch"
+        return None
+
+    def _named_branches(self, consent: Consent, entry: Entry) -> list[set[Entry]]:
+        return [branch for key, branch in self._branches.items() if key[:8] in consent.text and entry in branch]
 
     def _covers(self, consent: Consent, entry: Entry, site: Site, ledger: Log) -> bool:
         """Return whether the approved text says that `site` may continue with `ledger`, which lacks this entry."""
         commit = self._committed[entry]
-        is_named = any(key[:8] in consent.text and entry in branch for key, branch in self._branches.items())
+        is_named = bool(self._named_branches(consent, entry))
         is_tail = commit.service == previous_service(ledger)
         if consent.action is Action.FAILOVER:
             owner = f"site {commit.site.name}" if commit.site.name else "the archive's owner"

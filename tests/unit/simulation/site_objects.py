@@ -5,11 +5,12 @@ from __future__ import annotations
 from copy import deepcopy
 from dataclasses import dataclass
 
-from ccf_operator.api.restore_status import RestoredBackup
-from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.api.restore_status import ARCHIVE_NAME, RestoredBackup
+from ccf_operator.api.spec import CCFNetworkSpec, Restore
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, write_annotation
 from ccf_operator.domain.observation import DecisionView
+from ccf_operator.domain.spec_digests import restore_digest
 from ccf_operator.model import names
 from ccf_operator.model.labels import VOLUME_ANNOTATION
 from unit.simulation.ccf_model import Generation, Log, last_tx_id, recoveries_in, service_of
@@ -29,12 +30,13 @@ class ClusterBackup:
 
 def back_up(site: Site) -> ClusterBackup:
     volumes = deepcopy(site.cluster.claims)
-    return ClusterBackup(site.cluster.network_uid, site.spec, site.status, volumes, tuple(site.decisions))
+    return ClusterBackup(site.cluster.network_uid, manifests_of(site).spec, site.status, volumes, tuple(site.decisions))
 
 
 def manifests_of(site: Site) -> ClusterBackup:
-    """Return what Git has of a site."""
-    return ClusterBackup(site.cluster.network_uid, site.spec, NetworkStatus(), {}, ())
+    """Return what Git has of a site. `spec.restore` was only applied by hand."""
+    spec = site.spec.model_copy(update={"restore": None})
+    return ClusterBackup(site.cluster.network_uid, spec, NetworkStatus(), {}, ())
 
 
 def restore(site: Site, backup: ClusterBackup, *, with_status: bool) -> None:
@@ -67,8 +69,11 @@ def prepare_cluster(site: Site, original: Site) -> None:
         site.ccf.processes[name] = process
 
 
-def restore_ledger(site: Site, ledger: Log, backup_name: str) -> None:
-    """Add the PVC that `spec.restore` leaves when it has restored a backup or an archive."""
+def restore_ledger(site: Site, ledger: Log, *, is_archive: bool) -> None:
+    """Add the PVC that `spec.restore` leaves when it has restored the latest backup or an archive."""
+    source = site.archive.spec.destination.model_dump(by_alias=True, exclude_none=True)
+    wanted = Restore.model_validate({"source": source, "archive": {} if is_archive else None})
+    site.spec = site.spec.model_copy(update={"restore": wanted})
     name = names.restored_volume("bank", site.cluster.network_uid)
     site.cluster.create_claim(name)
     volume = site.cluster.claims[name]
@@ -83,7 +88,8 @@ def restore_ledger(site: Site, ledger: Log, backup_name: str) -> None:
         recovery_count=recoveries_in(ledger),
         high_water_mark=last_tx_id(ledger),
         final=True,
-        backup=RestoredBackup(name=backup_name, tx_id=last_tx_id(ledger)),
+        restore_digest=restore_digest(site.spec),
+        backup=RestoredBackup(name=ARCHIVE_NAME if is_archive else "monday", tx_id=last_tx_id(ledger)),
     )
     volume.annotations[VOLUME_ANNOTATION] = write_annotation(annotation)
     site.invariants.record_archived(service_of(ledger), last_tx_id(ledger))

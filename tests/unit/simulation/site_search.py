@@ -144,16 +144,22 @@ def start_of(script: Script) -> TwoSites:
     return _after(STARTS[script.start], script.nodes, Layout(script.layout)).copy()
 
 
+def _play_to_end(sites: TwoSites, script: Script) -> None:
+    try:
+        apply_events(sites, script.events)
+        sites.finish()
+    except ExcusedFork as fork:
+        sites.note(sites.invariants.promoted, f"excused fork: {fork.args[0]}", fork.args[1])
+        sites.check_fork_ends()
+
+
 def play(script: Script) -> tuple[TwoSites, Exception | None]:
     """Return the sites after a history, and its failure if it has one."""
     sites = None
     try:
         sites = start_of(script)
         sites.counts[f"layout {script.layout}"] += 1
-        apply_events(sites, script.events)
-        sites.finish()
-    except ExcusedFork as fork:
-        sites.counts[f"excused fork: {fork.args[0]}"] += 1
+        _play_to_end(sites, script)
     except Exception as error:
         return sites or following(script.nodes), error
     return sites, None

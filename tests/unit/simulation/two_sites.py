@@ -207,6 +207,23 @@ class TwoSites:
             self.pass_time(1000 if turn % 4 == 3 else 40)
         raise Violation(f"the sites stay {' and '.join(sorted(site.status.reason for site in self.in_use))}")
 
+    def check_fork_ends(self) -> None:
+        """Even an excused fork ends when both sites can read the archive that they have always used."""
+        destinations = {bucket for site in self.sites for bucket in self.administrator.destinations[site]}
+        if len(destinations) > 1 or self.administrator.deleted_objects or not all(map(self.location, self.sites)):
+            return
+        for site in self.sites:
+            self.administrator.repair(site)
+        for seconds in (0, 60, 700, 60, 60):
+            self.pass_time(seconds)
+            for site in self.sites:
+                site.accept()
+                site.submit_shares()
+                site.settle(6)
+        if len(self.serving()) > 1:
+            raise Violation("lasting fork: both sites serve although they can read one archive")
+        self.counts["fork ended"] += 1
+
     def _is_settled(self) -> bool:
         if len(serving := self.serving()) != 1:
             return False

@@ -22,6 +22,7 @@ class Excuse(StrEnum):
     DOUBTFUL_LOCATION = "the failover warned of a copied or stopped location"
     UNMARKED = "the restore warned that the original can still open"
     UNREAD = "an unnamed site found its bucket unreadable or empty"
+    ROLLED_BACK = "the bucket lost the takeover while the replaced site still ran"
     UNFENCED = "a site that was not fenced has its own recovery"
 
 
@@ -37,8 +38,8 @@ class Excuses:
         """The sites whose restore was approved with the warning, and which have not taken the archive over since."""
         self._unread: set[Site] = set()
         """The unnamed sites that could not read their archive when they last chose a ledger."""
-        self._written: dict[Site, Bucket] = {}
-        """The location to which each site last wrote while its CCFArchive pointed there."""
+        self._written: dict[Site, Bucket | None] = {}
+        """The location to which each site last wrote as its destination, or None if it has stopped archiving."""
         self._replaced_at: dict[Site, Bucket] = {}
         """Where a failover with the general warning has replaced a site that has not noticed it yet."""
         self._was_warned = False
@@ -61,6 +62,12 @@ class Excuses:
 
     def record_upload(self, site: Site, bucket: Bucket) -> None:
         self._written[site] = bucket
+        is_erased = self._replaced_at.get(site) is bucket and bucket in self._sites.administrator.deleted_objects
+        if is_erased and site.status.service.public_key in self._sites.invariants.unfenced and site.leader():
+            self.granted.add(Excuse.ROLLED_BACK)
+
+    def record_stopped_archive(self, site: Site) -> None:
+        self._written[site] = None
 
     def record_approval(self, site: Site, text: str) -> None:
         if COPY_WARNING in text and "fork" in text and not self._sites.has_standby:  # A standby is not the original.
@@ -95,7 +102,7 @@ class Excuses:
                 self.granted.add(Excuse.LEFT)
 
     def _has_left(self, site: Site, bucket: Bucket) -> bool:
-        """A site that remembers its archive does not leave it merely because its manifest changes."""
+        """A named site does not leave merely because its manifest changes."""
         if self._written.get(site, bucket) is not bucket:
             return True
-        return self._sites.location(site) is not bucket and (site.name is None or not site.volumes_with_memory())
+        return self._sites.location(site) is not bucket and site.name is None

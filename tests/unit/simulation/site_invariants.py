@@ -351,6 +351,8 @@ class SiteInvariants:
         """When a serving network stops being a site, no volume may be left that would make it one again."""
         if before.archive is None or site.status.archive is not None or not is_ready(site):
             return
+        if site.archive is None:
+            self.excuses.record_stopped_archive(site)
         volumes = {volume.name for volume in site.status.volumes}
         self._sites.note(site, "archive forgotten" + (" with spare volumes" if len(volumes) > site.spec.nodes else ""))
         if remembering := volumes & site.volumes_with_memory():

@@ -144,7 +144,7 @@ def start_of(script: Script) -> TwoSites:
     return _after(STARTS[script.start], script.nodes, Layout(script.layout)).copy()
 
 
-def _play_to_end(sites: TwoSites, script: Script) -> None:
+def play_to_end(sites: TwoSites, script: Script) -> None:
     try:
         apply_events(sites, script.events)
         sites.finish()
@@ -159,7 +159,7 @@ def play(script: Script) -> tuple[TwoSites, Exception | None]:
     try:
         sites = start_of(script)
         sites.counts[f"layout {script.layout}"] += 1
-        _play_to_end(sites, script)
+        play_to_end(sites, script)
     except Exception as error:
         return sites or following(script.nodes), error
     return sites, None

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import pytest
 from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
@@ -12,8 +14,10 @@ from ccf_operator.backup.archive.rules import advance
 from unit.simulation.events import event_sequence
 from unit.simulation.kubernetes_model import Violation
 from unit.simulation.search import SEARCH
-from unit.simulation.site_events import EAST, WEST, apply_events
-from unit.simulation.site_search import Script, replay, script_of, start_of
+from unit.simulation.site_events import EAST, WEST, Source, apply_events
+from unit.simulation.site_excuses import Excuse, ExcusedFork
+from unit.simulation.site_search import Script, play, play_to_end, replay, script_of, start_of
+from unit.simulation.two_sites import Layout
 
 _SEEDS = st.integers(0, 10**9)
 
@@ -24,7 +28,7 @@ def _one_in(share: int) -> settings:
 
 @_one_in(10)
 @given(seed=_SEEDS)
-def test_sites_end_with_one_active_site_and_its_standby(seed) -> None:
+def test_sites_end_with_one_network_that_serves_and_archives(seed) -> None:
     assert replay(script_of(seed))
 
 
@@ -34,8 +38,32 @@ def test_site_that_was_not_fenced_gives_way(seed) -> None:
     assert replay(script_of(seed, is_truthful=False))
 
 
-def _script(start: str, *steps: str | tuple[str, int, int]) -> Script:
-    return Script(start, event_sequence(*steps))
+def _script(start: str, *steps: str | tuple[str, int, int], layout: Layout = Layout.STANDBY) -> Script:
+    return Script(start, event_sequence(*steps), layout=layout)
+
+
+_named = partial(_script, "east is alone", layout=Layout.NAMED)
+_unnamed = partial(_script, "east is alone", layout=Layout.UNNAMED)
+_REBUILT = ("replace cluster", "runbook")
+_WAIVED = ("replace cluster", "no access yet", "runbook")
+_RETURNS = ("original returns", "run", "run", "advice")
+
+
+@pytest.mark.parametrize(
+    ("script", "excuse"),
+    [
+        (_named(*_WAIVED, *_RETURNS), Excuse.UNMARKED),
+        (_named(*_WAIVED, "grant access", "runbook", *_RETURNS), None),
+        (_unnamed(*_REBUILT, "original returns", "store outage", "run", "run", "advice"), Excuse.UNREAD),
+        (_unnamed(*_REBUILT, "delete archive", *_RETURNS), Excuse.LEFT),
+        (_unnamed(*_REBUILT, *_RETURNS), None),
+    ],
+)
+def test_fork_with_a_returning_cluster_is_excused_only_for_its_cause(script, excuse) -> None:
+    sites, error = play(script)
+    assert error is None
+    assert sites.invariants.excuses.find() is excuse
+    assert sites.counts[f"excused fork: {excuse}"] == (excuse is not None)
 
 
 def test_standby_can_be_deleted_while_its_claim_fails() -> None:
@@ -78,6 +106,10 @@ def _fence_any_epoch(head, order, change, now):
     return advance(head, order, change, now)
 
 
+def _volumes_of_live_nodes(context):
+    return {record.volume for record in context.status.live_nodes()}
+
+
 _RULES = "ccf_operator.backup.archive.rules"
 _DOMAIN = "ccf_operator.domain"
 _MUTATIONS = {
@@ -96,11 +128,6 @@ _MUTATIONS = {
         {f"{_DOMAIN}.archive.memory.memory_on": lambda _: None},
         "fork",
     ),
-    "a move leaves its former location open": (
-        _script("west follows", "move", "run", "failover", "run with members", "repair", "advice"),
-        {f"{_DOMAIN}.archive.locations.after_leaving": lambda _, memory: memory},
-        "fork",
-    ),
     "a takeover ignores local volumes": (
         _script("west awaits members", "repair", "run", "failover", "run"),
         {f"{_DOMAIN}.archive.takeover._continues": lambda *_: False},
@@ -109,7 +136,7 @@ _MUTATIONS = {
     "a failover token never expires": (
         _script("west follows", ("pause", EAST, 1), "run", "store outage", "merge late", "run", "run"),
         {f"{_DOMAIN}.decisions.failover.digest": lambda *_, length: "constant"},
-        "fork",
+        "archive taken without a failover",
     ),
     "a standby ignores that no site serves": (
         _script("west follows", "switchover", ("stop operator", WEST, 0), "run", "repair", "run"),
@@ -122,7 +149,7 @@ _MUTATIONS = {
     "a returning site may claim": (
         _script("west awaits members", "repair", ("stop operator", WEST, 0), "advice"),
         {f"{_RULES}.check_owner": lambda *_: None},
-        "fork",
+        "archive taken without a failover",
     ),
     "a site that is cut off recovers without its claim": (
         _script("west has replaced east", "repair", "store outage", "advice"),
@@ -153,14 +180,86 @@ _MUTATIONS = {
         {"ccf_operator.backup.archive.log.bisect_right": lambda numbers, *_, key: len(numbers)},
         "the archive's ledger ends at",
     ),
+    "a clone counts as the owner": (
+        _named("clone cluster", "runbook"),
+        {f"{_RULES}.is_owner": lambda *_: True},
+        "archive taken without a failover",
+    ),
+    "a clone does not warn of its original": (
+        _unnamed("clone cluster", "new prefix", "runbook"),
+        {f"{_DOMAIN}.recovery.data_loss.assessment.find_unstopped_original": lambda *_: ()},
+        "fork: the clone",
+    ),
+    "a restore to a new prefix does not warn of its original": (
+        _unnamed("replace cluster", "new prefix", "runbook", *_RETURNS),
+        {f"{_DOMAIN}.recovery.data_loss.assessment.find_unstopped_original": lambda *_: ()},
+        "fork: east",
+    ),
+    "a restored cluster ignores the end of its archive": (
+        _unnamed(*_REBUILT),
+        {f"{_DOMAIN}.steps.active_site.is_archive_better": lambda _: False},
+        "better ledger in the archive",
+    ),
+    "a lost original counts as a rival": (
+        _named(*_WAIVED, "grant access", ("pause", EAST, 1), "run"),
+        {f"{_DOMAIN}.archive.unclaimed.is_dormant_original": lambda *_: False},
+        "healthy service stopped",
+    ),
+    "a returning original does not count as a rival": (
+        _named(*_WAIVED, *_RETURNS),
+        {f"{_DOMAIN}.archive.unclaimed.is_dormant_original": lambda *_: True},
+        "lasting fork",
+    ),
+    "a failover does not name the archived branch": (
+        _named(*_WAIVED, "grant access"),
+        {f"{_DOMAIN}.archive.failover_loss._archived_branch": lambda *_, kept: "The ledger is kept."},
+        "unnamed branch",
+    ),
+    "a failover does not name the local branch": (
+        _script(
+            "east has recovered",
+            *_WAIVED,
+            "original returns",
+            "run",
+            "grant access",
+            ("pause", EAST, 1),
+            "runbook",
+            layout=Layout.NAMED,
+        ),
+        {f"{_DOMAIN}.archive.failover_loss._local_branches": lambda *_, kept: ()},
+        "silent loss",
+    ),
+    "an unnamed network keeps its role": (
+        _unnamed(*_REBUILT),
+        {f"{_DOMAIN}.steps.site_role.memory_changes": lambda _: [True]},
+        "unnamed network has a role",
+    ),
+    "a spare volume remembers a stopped archive": (
+        _named("stop archiving"),
+        {f"{_DOMAIN}.archive.memory._volumes_to_annotate": _volumes_of_live_nodes},
+        "stopped archive is remembered",
+    ),
+    "a cluster from Git is offered no failover": (
+        _unnamed(("replace cluster", EAST, Source.GIT), ("delete volumes", EAST, 2)),
+        {f"{_DOMAIN}.archive.claim._first_check_pod": lambda _: None},
+        "the sites stay",
+    ),
 }
 
 
 @pytest.mark.parametrize("name", _MUTATIONS)
 def test_history_fails_only_with_its_mutation(name, monkeypatch) -> None:
     script, patches, violation = _MUTATIONS[name]
-    apply_events(start_of(script), script.events)
+    assert play(script)[1] is None
     for target, replacement in patches.items():
         monkeypatch.setattr(target, replacement)
     with pytest.raises(Violation, match=violation):
+        play_to_end(start_of(script), script)
+
+
+def test_site_that_has_moved_forks_only_if_it_leaves_its_former_location_open(monkeypatch) -> None:
+    script = _script("west follows", "move", "run", "failover", "run with members", "repair", "advice")
+    apply_events(start_of(script), script.events)
+    monkeypatch.setattr(f"{_DOMAIN}.archive.locations.after_leaving", lambda _, memory: memory)
+    with pytest.raises(ExcusedFork, match=Excuse.LEFT):
         apply_events(start_of(script), script.events)

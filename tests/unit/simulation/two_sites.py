@@ -192,7 +192,7 @@ class TwoSites:
         self.administrator.fail_over(site, is_truthful=False)
 
     def finish(self) -> None:
-        """Repair all faults, and follow the advice. One site must then serve and archive, and any standby must follow."""
+        """Repair all faults, and follow the advice. One site must then serve and archive, and a standby follow."""
         self.trace.append("finish")
         for turn in range(16):
             self.administrator.repair_all()
@@ -225,7 +225,7 @@ class TwoSites:
         self.counts["fork ended"] += 1
 
     def _is_settled(self) -> bool:
-        if len(serving := self.serving()) != 1:
+        if len(serving := self.serving()) != 1 or serving == [self.clone]:
             return False
         [active] = serving
         standby = self.other(active)

@@ -169,17 +169,22 @@ class Administrator:
         site.crashes_after = None
         site.heal()
 
-    def repair_all(self) -> None:
+    def repair_all(self, turn: int) -> None:
         for bucket in self._sites.locations:
             bucket.deliver()
         for site in self._sites.in_use:
-            if not self._must_stay_down(site):
+            if not self._must_stay_down(site, turn):
                 self.repair(site)
 
-    def _must_stay_down(self, site: Site) -> bool:
-        """Return whether an approval has warned that this lost cluster can still open."""
-        invariants = self._sites.invariants
-        return site is not invariants.promoted and invariants.promoted in invariants.excuses.unmarked
+    def _must_stay_down(self, site: Site, turn: int) -> bool:
+        """A lost cluster returns only after its replacement serves, and not if an approval said that it can open."""
+        sites = self._sites
+        replacement = sites.invariants.promoted
+        if sites.has_standby or site in (replacement, sites.clone):
+            return False
+        if replacement in sites.serving():
+            return replacement in sites.invariants.excuses.unmarked
+        return turn < 8 or bool(sites.archived(replacement))
 
     def vacate(self, site: Site) -> None:
         """Delete a cluster with its volumes."""
@@ -195,7 +200,9 @@ class Administrator:
         """Follow the advice, and then correct the manifests. The later the turn, the more drastic the steps are."""
         sites = self._sites
         for site in sites.in_use:
-            is_needed = sites.other(site) not in sites.serving() and site is sites.invariants.promoted
+            is_needed = (
+                sites.other(site) not in set(sites.serving()) - sites.isolated and site is sites.invariants.promoted
+            )
             self.follow_advice(site, takes_risks=turn >= 2 and is_needed)
         if turn == 0:
             return  # A wrong manifest gets the time to do its harm.
@@ -203,7 +210,7 @@ class Administrator:
             self.apply_archive(site)
         if sites.clone is not None:
             self.vacate(sites.clone)
-        if not (serving := sites.serving()):
+        if not (serving := [site for site in sites.serving() if site not in sites.isolated]):
             if turn >= 2:
                 self._restore_service(turn)
         elif sites.has_standby:

@@ -223,6 +223,7 @@ class Source(IntEnum):
     BACKUP = 3
     ARCHIVE = 4
     CURRENT_DISKS = 5
+    CHOSEN_BACKUP = 6
 
 
 def _original(sites: TwoSites) -> Site:
@@ -237,7 +238,8 @@ def _copy_cluster(sites: TwoSites, original: Site, source: Source) -> Site:
     backup = backups[-1] if backups and source is not Source.CURRENT_DISKS else back_up(original)
     administrator.vacate(site)
     prepare_cluster(site, original)
-    has_disks = source not in (Source.GIT, Source.BACKUP, Source.ARCHIVE)
+    has_disks = source in (Source.OLDER_DISKS, Source.OLDER_DISKS_AND_STATUS, Source.CURRENT_DISKS)
+    is_backup = source in (Source.BACKUP, Source.CHOSEN_BACKUP)
     restore(site, backup if has_disks else manifests_of(original), with_status=source is Source.OLDER_DISKS_AND_STATUS)
     sites.vacant = None
     site.archive = None
@@ -245,9 +247,9 @@ def _copy_cluster(sites: TwoSites, original: Site, source: Source) -> Site:
     administrator.apply_archive(site)
     if source is Source.ARCHIVE and has_opened(ledger := sites.archived(site)):
         restore_ledger(site, ledger, is_archive=True)
-    elif source is Source.BACKUP and (ledgers := list(filter(has_opened, ledgers_on(backup.volumes)))):
+    elif is_backup and (ledgers := list(filter(has_opened, ledgers_on(backup.volumes)))):
         site.copied_from = backup.uid
-        restore_ledger(site, max(ledgers, key=last_tx_id), is_archive=False)
+        restore_ledger(site, max(ledgers, key=last_tx_id), backup="monday" if source is Source.CHOSEN_BACKUP else None)
     sites.note(site, f"cluster built from {source.name}")
     return site
 

@@ -289,7 +289,7 @@ class SiteInvariants:
         approvals = [consent for consent in consents if consent.action is Action.APPROVE and consent.site is site]
         if approvals and site in self._hindered:
             return "a fault hid the better ledger"
-        is_backup = site.spec.restore is not None and site.spec.restore.archive is None
+        is_backup = site.spec.restore is not None and site.spec.restore.backup is not None
         if is_backup and any("The archive " in approval.text for approval in approvals):
             return "the administrator chose a backup"
         writes = {kept for kept in ledger if kept.what.startswith("write")}
@@ -360,6 +360,9 @@ class SiteInvariants:
 
     def check_stays_unnamed(self) -> None:
         [site] = self._sites.serving()
+        if site.name is None and site.status.archive is not None:  # A pod that reads the owner may await its retry.
+            self._sites.pass_time(130)
+            site.settle()
         if site.name is None and site.status.archive is not None:
             raise Violation(f"unnamed network has a role: {site.region} stays {site.role}")
 

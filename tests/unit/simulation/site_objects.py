@@ -69,10 +69,10 @@ def prepare_cluster(site: Site, original: Site) -> None:
         site.ccf.processes[name] = process
 
 
-def restore_ledger(site: Site, ledger: Log, *, is_archive: bool) -> None:
-    """Add the PVC that `spec.restore` leaves when it has restored the latest backup or an archive."""
+def restore_ledger(site: Site, ledger: Log, *, is_archive: bool = False, backup: str | None = None) -> None:
+    """Add the PVC that `spec.restore` leaves when it has restored a backup or an archive."""
     source = site.archive.spec.destination.model_dump(by_alias=True, exclude_none=True)
-    wanted = Restore.model_validate({"source": source, "archive": {} if is_archive else None})
+    wanted = Restore.model_validate({"source": source, "archive": {} if is_archive else None, "backup": backup})
     site.spec = site.spec.model_copy(update={"restore": wanted})
     name = names.restored_volume("bank", site.cluster.network_uid)
     site.cluster.create_claim(name)
@@ -89,7 +89,7 @@ def restore_ledger(site: Site, ledger: Log, *, is_archive: bool) -> None:
         high_water_mark=last_tx_id(ledger),
         final=True,
         restore_digest=restore_digest(site.spec),
-        backup=RestoredBackup(name=ARCHIVE_NAME if is_archive else "monday", tx_id=last_tx_id(ledger)),
+        backup=RestoredBackup(name=ARCHIVE_NAME if is_archive else backup or "latest", tx_id=last_tx_id(ledger)),
     )
     volume.annotations[VOLUME_ANNOTATION] = write_annotation(annotation)
     site.invariants.record_archived(service_of(ledger), last_tx_id(ledger))

@@ -100,6 +100,11 @@ def test_old_status_in_a_new_network_does_not_hide_a_later_service() -> None:
     assert replay(_script("east has waived its claim", *steps))
 
 
+def test_unnamed_cluster_that_returns_during_its_takeover_reads_the_archive_again() -> None:
+    rebuilt = ("replace cluster", EAST, Source.GIT), ("runbook", WEST, 7)
+    assert replay(_script("east has a spare volume", *rebuilt, "original returns", layout=Layout.UNNAMED))
+
+
 def _fence_any_epoch(head, order, change, now):
     if isinstance(change, Claim) and change.fenced_epoch is not None:
         change = Claim(fenced_epoch=head.ownership.epoch)
@@ -219,6 +224,7 @@ _MUTATIONS = {
         _script(
             "east has recovered",
             *_WAIVED,
+            ("pause", EAST, 1),
             "original returns",
             "run",
             "grant access",
@@ -240,7 +246,7 @@ _MUTATIONS = {
         "stopped archive is remembered",
     ),
     "a cluster from Git is offered no failover": (
-        _unnamed(("replace cluster", EAST, Source.GIT), ("delete volumes", EAST, 2)),
+        _unnamed(("replace cluster", EAST, Source.GIT)),
         {f"{_DOMAIN}.archive.claim._first_check_pod": lambda _: None},
         "the sites stay",
     ),

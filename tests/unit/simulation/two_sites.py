@@ -195,13 +195,13 @@ class TwoSites:
         """Repair all faults, and follow the advice. One site must then serve and archive, and a standby follow."""
         self.trace.append("finish")
         for turn in range(16):
-            self.administrator.repair_all()
+            self.administrator.repair_all(turn)
             self.run(UNTIL_IDLE, with_members=True, waits=turn > 2)
             if self._is_settled():
                 self.invariants.check_nothing_is_lost()
                 self.invariants.check_stays_unnamed()
                 return
-            if turn >= 4 and len(self.serving()) > 1:
+            if turn >= 4 and len(set(self.serving()) - self.isolated) > 1:
                 raise self.invariants.fork("fork: both sites keep serving")
             self.administrator.restore_order(turn)
             self.pass_time(1000 if turn % 4 == 3 else 40)
@@ -225,7 +225,7 @@ class TwoSites:
         self.counts["fork ended"] += 1
 
     def _is_settled(self) -> bool:
-        if len(serving := self.serving()) != 1 or serving == [self.clone]:
+        if len(serving := self.serving()) != 1 or serving[0] in (self.clone, *self.isolated):
             return False
         [active] = serving
         standby = self.other(active)

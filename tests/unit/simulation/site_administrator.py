@@ -146,6 +146,9 @@ class Administrator:
             self.fail_over(site)
         elif '"standby": true' in status.next_step and not site.spec.standby and self._sites.has_standby:
             edit_spec(site, standby=True)
+        elif "apply it again without the status" in status.next_step and site.restores:
+            self._sites.note(site, "restored status deleted as advised")
+            site.delete_and_apply()
         elif status.reason == Reason.SWITCHOVER_BLOCKED:
             self.abort(site)
         elif status.reason == Reason.ARCHIVE_UNREACHABLE:

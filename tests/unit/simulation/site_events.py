@@ -227,6 +227,10 @@ class Source(IntEnum):
 
 
 def _original(sites: TwoSites) -> Site:
+    """Return the site to copy. Late uploads arrive first, because a claim among them changes which one that is."""
+    for bucket in sites.locations:
+        bucket.deliver()
+    sites.invariants.check()
     return next((site for site in sites.serving() if site is not sites.clone), sites.invariants.promoted)
 
 

@@ -102,7 +102,7 @@ class Excuses:
                 self.granted.add(Excuse.LEFT)
 
     def _has_left(self, site: Site, bucket: Bucket) -> bool:
-        """A named site does not leave merely because its manifest changes."""
+        """A changed manifest does not make a named site leave while its service is down."""
         if self._written.get(site, bucket) is not bucket:
             return True
-        return self._sites.location(site) is not bucket and site.name is None
+        return self._sites.location(site) is not bucket and (site.name is None or site in self._sites.serving())

@@ -362,7 +362,8 @@ class SiteInvariants:
         [site] = self._sites.serving()
         if site.name is None and site.status.archive is not None:  # A pod that reads the owner may await its retry.
             self._sites.pass_time(130)
-            site.settle()
+            for _ in range(6):
+                self._sites.reconcile(site)
         if site.name is None and site.status.archive is not None:
             raise Violation(f"unnamed network has a role: {site.region} stays {site.role}")
 

@@ -183,7 +183,8 @@ class Administrator:
         """A lost cluster returns only after its replacement serves, and not if an approval said that it can open."""
         sites = self._sites
         replacement = sites.invariants.promoted
-        if sites.has_standby or site in (replacement, sites.clone):
+        has_returned = site in sites.serving() and site not in sites.isolated
+        if sites.has_standby or has_returned or site in (replacement, sites.clone):
             return False
         if replacement in sites.serving():
             return replacement in sites.invariants.excuses.unmarked

@@ -12,11 +12,18 @@ from ccf_operator.domain.recovery.data_loss.assessment import find_loss_below_ar
 from ccf_operator.domain.recovery.transitions import AttemptState
 
 
+def has_chosen_ledger(context: ReadOnlyContext) -> bool:
+    """Return whether a winner, a pin or the restore of a particular backup has settled which ledger is recovered."""
+    attempt, restore = context.attempt, context.spec.restore
+    is_chosen_backup = bool(restored_backups(context.status)) and (restore is None or not restore.wants_latest)
+    return attempt.winner is not None or attempt.pinned is not None or is_chosen_backup
+
+
 def is_archive_better(context: ReadOnlyContext) -> bool:
-    """Return whether the attempt needs the archive's ledger. A pin or a restore has chosen another ledger."""
-    attempt = context.attempt
-    is_chosen = attempt.winner is not None or attempt.pinned is not None or bool(restored_backups(context.status))
-    return context.observation.archive is not None and not is_chosen and any(find_loss_below_archive(attempt))
+    """Return whether the attempt needs the archive's ledger."""
+    if context.observation.archive is None or has_chosen_ledger(context):
+        return False
+    return any(find_loss_below_archive(context.attempt))
 
 
 def fetch_pod(context: ReadOnlyContext) -> ArchivePod | None:

@@ -6,11 +6,11 @@ from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.site_status import UNNAMED_SITE, SiteStatus
 from ccf_operator.contract.archive import ArchiveReport, Result
 from ccf_operator.domain.archive.claim import archive_claim_obstacle, archive_claim_pod
+from ccf_operator.domain.archive.fetching import has_chosen_ledger
 from ccf_operator.domain.archive.memory import current_memory
 from ccf_operator.domain.archive.pods import final_report, location_of, may_follow, site_name
 from ccf_operator.domain.archive.site_changes import GaveWay
 from ccf_operator.domain.archive.unclaimed import may_run_unclaimed
-from ccf_operator.domain.backup_text import restored_backups
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.helper_pods.lifecycle import own_pods
 from ccf_operator.domain.helper_pods.policy import Kind, kind_of
@@ -58,8 +58,7 @@ def may_leave_archive(context: ReadOnlyContext) -> bool:
 
 def _prefers_successor(context: ReadOnlyContext, report: ArchiveReport) -> bool:
     """Return whether this is the attempt's own claim, and no administrator has chosen the earlier service."""
-    attempt = context.status.attempt
-    if attempt is None or attempt.winner or attempt.pinned or restored_backups(context.status):
+    if context.status.attempt is None or has_chosen_ledger(context):
         return False
     may_write = may_follow(context) and archive_claim_obstacle(context) is None
     return may_write and archive_claim_pod(context).final == report

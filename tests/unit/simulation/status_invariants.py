@@ -39,8 +39,8 @@ def assert_status_is_actionable(status: NetworkStatus) -> None:
     if required is not None and required.kind is not ActionKind.TRUST_OR_REMOVE_NODES:  # Either actor can do this.
         assert (required.actor is Actor.MEMBERS) == (required.kind in _MEMBER_ACTIONS), required
     if required is not None and required.kind is ActionKind.DECIDE:
-        assert required.command is not None or required.decision is None  # No program may confirm a failover.
-        assert (required.command or "kubectl ccf failover") in status.next_step
+        assert required.command is not None
+        assert required.command in status.next_step
     if status.reason == Reason.OPERATOR_ISOLATED:
         assert required is None or required.kind not in _STOP_ACTIONS, required
         assert not any(words in status.next_step for words in _STOP_COMMANDS), status.next_step

@@ -29,11 +29,13 @@ class Site:
         """The operator that `install_own_operator` started for this site."""
         return Operator(self.network.kubectl, self.network.setting.faults)
 
-    def create_archive(self, actions: tuple[str, ...]) -> None:
-        """Create the CCFArchive, with credentials that allow only these actions."""
+    def create_archive(self, actions: tuple[str, ...], *, named: bool = True) -> None:
+        """Create the CCFArchive, with credentials that allow only these actions. It has a `site` if `named`."""
         kubectl, name = self.network.kubectl, self.network.name
         self.bucket.allow(self.name, actions)
-        spec = {"network": name, "site": self.name, "destination": self.bucket.destination(kubectl, self.name)}
+        spec = {"network": name, "destination": self.bucket.destination(kubectl, self.name)}
+        if named:
+            spec["site"] = self.name
         kubectl.apply(
             {"apiVersion": "ccf.dev/v1alpha1", "kind": "CCFArchive", "metadata": {"name": name}, "spec": spec}
         )

@@ -267,8 +267,12 @@ class Administrator:
         for bucket, objects in self.deleted_objects.items():
             if not any(map(RECORD_PATH.fullmatch, bucket.objects)):
                 bucket.put_copies(objects)
+        location = sites.invariants.latest_location
+        if "The archive has moved" in promoted.status.next_step and sites.location(promoted) is location:
+            location = next(it for it in reversed(self.destinations[sites.other(promoted)]) if it is not location)
+            sites.invariants.latest_location = location
         for site in sites.sites:
-            self.apply_archive(site, sites.invariants.latest_location)
+            self.apply_archive(site, location)
 
     def _discard_as_advised(self, site: Site) -> None:
         for volume in list(site.cluster.claims):

@@ -62,9 +62,17 @@ class Excuses:
 
     def record_upload(self, site: Site, bucket: Bucket) -> None:
         self._written[site] = bucket
-        is_erased = self._replaced_at.get(site) is bucket and bucket in self._sites.administrator.deleted_objects
-        if is_erased and site.status.service.public_key in self._sites.invariants.unfenced and site.leader():
-            self.granted.add(Excuse.ROLLED_BACK)
+        if bucket not in self._sites.administrator.deleted_objects:
+            return
+        for replaced, location in self._replaced_at.items():
+            # A named successor writes the takeover again, because its volumes remember the former owners.
+            is_erased = location is bucket and (site is replaced or site.name is None)
+            if (
+                is_erased
+                and replaced.status.service.public_key in self._sites.invariants.unfenced
+                and replaced.leader()
+            ):
+                self.granted.add(Excuse.ROLLED_BACK)
 
     def record_stopped_archive(self, site: Site) -> None:
         self._written[site] = None

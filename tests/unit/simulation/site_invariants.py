@@ -14,6 +14,7 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.backup.archive import records
 from ccf_operator.backup.archive.log import RECORD_PATH, record_path
 from ccf_operator.backup.archive.records import Claim, Handover, Head, Record
+from ccf_operator.domain.backup_text import restored_backups
 from unit.simulation.bucket_model import Bucket
 from unit.simulation.ccf_model import (
     OPEN,
@@ -289,7 +290,7 @@ class SiteInvariants:
         approvals = [consent for consent in consents if consent.action is Action.APPROVE and consent.site is site]
         if approvals and site in self._hindered:
             return "a fault hid the better ledger"
-        is_backup = site.spec.restore is not None and site.spec.restore.backup is not None
+        is_backup = site.spec.restore.backup is not None if site.spec.restore else bool(restored_backups(site.status))
         if is_backup and any("The archive " in approval.text for approval in approvals):
             return "the administrator chose a backup"
         writes = {kept for kept in ledger if kept.what.startswith("write")}

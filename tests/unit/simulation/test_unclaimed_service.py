@@ -4,7 +4,7 @@ import pytest
 
 from ccf_operator.backup.archive.claiming import claim
 from unit.backup.archive_logs import failover
-from unit.simulation.bucket_model import Connection
+from unit.simulation.bucket_model import Bucket, Connection
 from unit.simulation.ccf_model import last_tx_id
 from unit.simulation.restore_steps import (
     asks_for_failover,
@@ -65,6 +65,13 @@ def test_service_keeps_serving_when_it_gets_a_site_name():
     _, new = restored(None)
     repair(new).archive.spec.site = "north"
     assert repair(new).leader() is not None
+
+
+def test_original_at_the_previous_location_does_not_stop_the_service_after_its_failover():
+    _, new = restored(lost_cluster="began a recovery")
+    (replica := Bucket()).put_copies(new.bucket.objects)
+    new.change_destination(replica)
+    assert run(take_over(repair(new)), after=60).leader() is not None
 
 
 def test_failover_keeps_the_ledger_of_a_service_that_has_crashed_since():

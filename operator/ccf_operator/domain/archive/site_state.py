@@ -210,7 +210,8 @@ def _promoting(context: ReadOnlyContext, before: SiteStatus, promotion: Promotio
 
 def _claimed(context: ReadOnlyContext, before: SiteStatus, report: ArchiveReport) -> SiteStatus:
     if before.unclaimed is not None:  # The network keeps its ledger, so the takeover is complete.
-        return _no_longer_unclaimed(context, before, is_owner=True)
+        moved = before.model_copy(update={"location": before.unclaimed.location})  # It owns no other location to close.
+        return _no_longer_unclaimed(context, _remembering(context, moved, others=[]), is_owner=True)
     assert report.ownership is not None
     assert before.promotion is not None
     promotion = before.promotion.model_copy()

@@ -79,7 +79,7 @@ def _settle_abort(draft: Draft, promotion: Promotion, found: Ownership | None) -
 
 
 def yield_to_owner(draft: Draft, ownership: Ownership) -> None:
-    """Withdraw the promotion, because another claim has ended the epoch that it relies on."""
+    """Withdraw the promotion, because another claim has replaced the epoch that it relies on."""
     change_site(draft, OwnerSeen(ownership))
     withdraw_promotion(draft, f"The archive has been claimed for site {ownership.active_site} since it began.")
 

@@ -229,7 +229,7 @@ class Administrator:
         if offers_failover(active):
             self.fail_over(active)
             sites.run(40, with_members=True)
-        elif _archiver_fails(active):
+        elif _archiver_fails(active) or "The archive has moved" in active.status.next_step:
             self.apply_archive(active, Bucket())
         elif other is not sites.vacant and (other in sites.isolated or other not in sites.serving()):
             sites.note(other, "cluster deleted", other.status.reason)
@@ -255,6 +255,8 @@ class Administrator:
         promoted = sites.invariants.promoted
         if turn >= 8:
             self._discard_as_advised(promoted)
+            if "To cancel the failover" in sites.other(promoted).status.next_step:
+                self.abort(sites.other(promoted))
         if turn % 2:
             return
         for site in promoted, sites.other(promoted):

@@ -149,6 +149,7 @@ class SiteInvariants:
         self.excuses.update()
         for site in sites.in_use:
             self._record_faults(site)
+            self._record_repeated_claim(site)
             if site is sites.clone:
                 self._check_clone(site)
             else:
@@ -182,6 +183,15 @@ class SiteInvariants:
         own_or_deleted = {head.ownership.owner.uid}.union(*(site.deleted_uids for site in self._sites.sites))
         if before.ownership.owner.uid not in own_or_deleted and cluster not in self._entitled:
             raise Violation(f"archive taken without a failover: {writer.region} writes record {head.number}")
+
+    def _record_repeated_claim(self, site: Site) -> None:
+        """A failover writes no record if the log already ends with a claim of the same network."""
+        bucket = self._sites.location(site)
+        if bucket is None or not self._failovers[site] or site.status.promotion is None:
+            return
+        head = _head_at(bucket, max(filter(RECORD_PATH.fullmatch, bucket.objects), default=""))
+        if head is not None and head.ownership.awaits_service and head.ownership.owner.uid == site.cluster.network_uid:
+            self._record_takeover(site, bucket)
 
     def _record_takeover(self, site: Site, bucket: Bucket) -> None:
         failovers = self._failovers[site]

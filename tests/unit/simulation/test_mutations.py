@@ -2348,10 +2348,10 @@ def test_every_decision_rule_has_an_invariant_or_a_listed_exception() -> None:
 
     The Kubernetes model checks rule 3 when a candidate starts. Rules 19 to 21 do not apply to decisions. Rule 23 needs
     failing nodes, and rules 24 to 27 need long ledgers. Rules 28, 29 and 32 have their own histories, with faulty
-    endpoints, zones and foreign nodes. Rules 33 to 36 need an archive, and rule 37 needs a drill. The histories with
-    hangs check rules 38 to 40.
+    endpoints, zones and foreign nodes. Rules 33 to 36, 41 and 42 need an archive, and rule 37 needs a drill. The
+    histories with hangs check rules 38 to 40.
     """
-    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, 32, 33, 34, 35, 36, 37, 38, 39, 40} == RULES
+    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, *range(32, 43)} == RULES
 
 
 def test_no_effect_deletes_a_volume() -> None:

@@ -220,7 +220,7 @@ class TwoSites:
                 site.accept()
                 site.submit_shares()
                 site.settle(6)
-        if all(site.status.is_unclaimed for site in self.sites):
+        if all(site.status.archive and site.status.archive.memory.original for site in self.sites):
             return  # Two copies of one lost original write nothing, so only a failover shows one to the other.
         if len(self.serving()) > 1:
             raise Violation("lasting fork: both sites serve although they can read one archive")

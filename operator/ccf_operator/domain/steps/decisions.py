@@ -131,4 +131,6 @@ def report_outdated_status(draft: Draft, deletion: Deletion | None) -> None:
     # operator, even if the operator has moved to another namespace.
     if not draft.observation.namespace_terminating:
         draft.add(wanted_network_policy(draft.status.nodes))
+    if (site := draft.status.archive) is not None:  # The operator would refuse a failover.
+        site.token = site.possible_loss = None
     write_summary(draft, Facts(draft, deletion, is_status_outdated=True))

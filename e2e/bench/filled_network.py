@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from ccf_operator.ccf.governance.actions import trigger_snapshot
-from ccf_operator.domain.nodes.volume_use import LEAST_GROWTH
+from ccf_operator.domain.volumes.disk_space import LEAST_GROWTH
 from e2e.bench.__main__ import remove, say
 from e2e.harness.client import lengthen_ledger
 from e2e.harness.environment import Environment, NotReady, prepare

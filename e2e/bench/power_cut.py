@@ -22,7 +22,7 @@ sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
 from ccf_operator.ccf.ledger.files import ledger_files
 from ccf_operator.contract.layout import LEDGER, SNAPSHOTS
-from ccf_operator.domain.nodes.volume_use import LEAST_GROWTH
+from ccf_operator.domain.volumes.disk_space import LEAST_GROWTH
 from e2e.bench import by_operator
 from e2e.bench.__main__ import say
 from e2e.bench.cached_ledger import open_by_adoption

@@ -13,8 +13,8 @@ from ccf_operator.contract.stage_report import Outcome, Report, termination_mess
 from ccf_operator.domain import effects as fx
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.draft import Draft
-from ccf_operator.domain.membership.joiner_planning import unused_volumes
 from ccf_operator.domain.observation import Terminated
+from ccf_operator.domain.volumes.reuse import unused_volumes
 from ccf_operator.model.labels import VOLUME_ANNOTATION
 from ccf_operator.model.stored_formats import VOLUME_LAYOUT, NewerFormat
 from unit.domain.world import World

@@ -13,7 +13,7 @@ from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import PodState
 from ccf_operator.domain.effects import CompareLedger, ScrubVolume
 from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
-from ccf_operator.domain.nodes.scrubbing import unneeded_generations
+from ccf_operator.domain.volumes.retention import unneeded_generations
 from unit.simulation.deferred_history import scrubbed
 from unit.simulation.events import HARMLESS, Event, apply_events, events
 from unit.simulation.history import History

@@ -9,7 +9,7 @@ import pytest
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.draft import Draft
-from ccf_operator.domain.membership.joiner_planning import unused_volumes
+from ccf_operator.domain.volumes.reuse import unused_volumes
 from ccf_operator.model.durations import Duration
 from unit.simulation import governed, hang_history
 from unit.simulation.cloud import production_network

@@ -1511,7 +1511,7 @@ MUTATIONS = (
     Mutation(
         21,
         "generations are removed although the spec keeps them",
-        "domain.nodes.scrubbing.superseded_generations",
+        "domain.volumes.retention.superseded_generations",
         _all_earlier_generations,
         UnitTest(
             "domain.nodes.test_scrubbing",
@@ -1522,7 +1522,7 @@ MUTATIONS = (
     Mutation(
         21,
         "generations that the ledger needs are removed",
-        "domain.nodes.scrubbing.superseded_generations",
+        "domain.volumes.retention.superseded_generations",
         _all_earlier_generations,
         UnitTest(
             "domain.nodes.test_scrubbing",
@@ -1533,7 +1533,7 @@ MUTATIONS = (
     Mutation(
         21,
         "generations are removed during an attempt",
-        "domain.nodes.scrubbing.is_at_rest",
+        "domain.volumes.scrub_reasons.is_at_rest",
         _return_true,
         UnitTest(
             "domain.nodes.test_scrubbing",
@@ -1566,7 +1566,7 @@ MUTATIONS = (
     Mutation(
         21,
         "snapshots that a recovery may need are removed",
-        "domain.nodes.scrubbing.unneeded_generations",
+        "domain.volumes.retention.unneeded_generations",
         _all_earlier_generations,
         UnitTest(
             "domain.nodes.test_scrubbing",
@@ -1588,7 +1588,7 @@ MUTATIONS = (
     Mutation(
         26,
         "every volume has room for a joiner",
-        "domain.membership.volume_room.lacks_room",
+        "domain.volumes.room.lacks_room",
         lambda _context, _volume: False,
         UnitTest("domain.membership.test_volume_room", "test_joiner_uses_only_volumes_with_enough_disk_space"),
     ),
@@ -1687,7 +1687,7 @@ MUTATIONS = (
     Mutation(
         20,
         "a joiner takes over a ledger that is known to be damaged",
-        "domain.membership.ledger_history.is_known_damaged",
+        "domain.volumes.ledgers.is_known_damaged",
         lambda _volume: False,
         UnitTest(
             "domain.membership.test_ledger_history",
@@ -1753,7 +1753,7 @@ MUTATIONS = (
     Mutation(
         24,
         "an interrupted scrub disables snapshots",
-        "domain.nodes.scrubbing.was_interrupted",
+        "domain.volumes.scrub_results.was_interrupted",
         lambda *_: False,
         UnitTest(
             "domain.nodes.test_long_scrubs", "test_interrupted_scrub_keeps_the_earlier_result", {"fault": "power cut"}
@@ -1773,7 +1773,7 @@ MUTATIONS = (
     Mutation(
         24,
         "candidates start from snapshots that joiners cannot be sent",
-        "domain.membership.ledger_history.least_snapshot_of_candidates",
+        "domain.volumes.snapshots.least_snapshot_of_candidates",
         lambda _status, spec, _checks: spec.snapshots.tx_count,
         UnitTest("domain.recovery.test_fencing", "test_candidates_use_no_snapshot_if_a_volume_could_not_be_scrubbed"),
     ),
@@ -1834,7 +1834,7 @@ MUTATIONS = (
     Mutation(
         20,
         "a volume without a node is never read",
-        "domain.nodes.scrubbing.spare_volumes",
+        "domain.volumes.ledgers.spare_volumes",
         lambda _context: [],
         UnitTest(
             "domain.nodes.test_spare_volumes",
@@ -1856,7 +1856,7 @@ MUTATIONS = (
     Mutation(
         27,
         "snapshot spacing ignores the entry size",
-        "domain.nodes.volume_use.snapshot_spacing",
+        "domain.volumes.disk_space.snapshot_spacing",
         lambda snapshots_spec, _check, _divisor: snapshots_spec.tx_count,
         UnitTest(
             "domain.governance.test_snapshots",
@@ -1901,10 +1901,10 @@ MUTATIONS = (
     Mutation(
         16,
         "the second copy is surplus before the comparison",
-        "domain.membership.surplus_volumes.are_nodes_sufficient",
+        "domain.volumes.redundancy.are_nodes_sufficient",
         lambda _context: True,
         UnitTest(
-            "domain.membership.test_surplus_volumes",
+            "domain.volumes.test_surplus_volumes",
             "test_volume_that_may_be_needed_is_neither_surplus_nor_forgotten",
             {"why": "comparison pending"},
         ),
@@ -1912,10 +1912,10 @@ MUTATIONS = (
     Mutation(
         16,
         "a branch that was not chosen is surplus",
-        "domain.membership.surplus_volumes.is_redundant",
+        "domain.volumes.redundancy.is_redundant",
         lambda context, volume: not any(context.status.nodes_on_volume(volume.name)),
         UnitTest(
-            "domain.membership.test_surplus_volumes",
+            "domain.volumes.test_surplus_volumes",
             "test_volume_that_may_be_needed_is_neither_surplus_nor_forgotten",
             {"why": "another branch"},
         ),
@@ -1926,7 +1926,7 @@ MUTATIONS = (
         "api.status.NetworkStatus.relevant_node_ids",
         lambda _status: set(),
         UnitTest(
-            "domain.membership.test_volume_moves",
+            "domain.volumes.test_volume_moves",
             "test_recovery_does_not_take_a_volume_from_a_deleted_host_before_its_node_is_retired",
         ),
     ),

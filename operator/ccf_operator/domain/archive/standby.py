@@ -19,8 +19,8 @@ from ccf_operator.contract.volume_annotation import VolumeAnnotation
 from ccf_operator.domain.archive.pods import ArchivePod, archive_pod, failure_of, may_follow, site_name
 from ccf_operator.domain.archive.readiness import awaits_probe, image_problem, is_probed
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.nodes.volume_use import VolumeUse
 from ccf_operator.domain.observation import only_reads
+from ccf_operator.domain.volumes.disk_space import VolumeUse
 from ccf_operator.model import names
 from ccf_operator.model.labels import VOLUME_ANNOTATION
 

@@ -18,13 +18,12 @@ from ccf_operator.domain.cluster.deletions import why_not_readable
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions import start_recovery
 from ccf_operator.domain.effects import CreateNode, DeletePod, ReleasePod, UngatePod
-from ccf_operator.domain.membership.joiner_planning import accepts_pods
 from ccf_operator.domain.nodes.durability import is_sync_stuck
 from ccf_operator.domain.nodes.image_refusals import may_start_candidate
-from ccf_operator.domain.nodes.ledger_sources import is_known_as_damaged
+from ccf_operator.domain.nodes.ledger_sources import is_known_as_damaged, present_check
 from ccf_operator.domain.nodes.liveness import is_reported_running
+from ccf_operator.domain.nodes.machines import accepts_pods
 from ccf_operator.domain.nodes.records import voting_node_ids
-from ccf_operator.domain.nodes.scrubbing import present_check
 from ccf_operator.domain.protection.opening_hold import nodes_to_check
 from ccf_operator.domain.protection.platform import nodes_not_on_snp, requires_snp
 from ccf_operator.domain.quorum.quorum_loss import Deadlock, QuorumLoss, deciding_minority

@@ -24,12 +24,12 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import CreateSnapshot
 from ccf_operator.domain.helper_pods.lifecycle import own_pods
 from ccf_operator.domain.helper_pods.policy import Kind
-from ccf_operator.domain.membership.ledger_history import least_snapshot
 from ccf_operator.domain.nodes.image_refusals import joiner_refusal
-from ccf_operator.domain.nodes.scrubbing import present_check
-from ccf_operator.domain.nodes.volume_use import snapshot_spacing, transactions_left
+from ccf_operator.domain.nodes.ledger_sources import present_check
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.quorum.service import ServiceView
+from ccf_operator.domain.volumes.disk_space import snapshot_spacing, transactions_left
+from ccf_operator.domain.volumes.snapshots import least_snapshot
 from ccf_operator.model.durations import milliseconds
 from ccf_operator.model.labels import AWAITED_SEQNO
 

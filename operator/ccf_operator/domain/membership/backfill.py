@@ -18,10 +18,10 @@ from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_chan
 from ccf_operator.domain.helper_pods.outcome import Cause, State, classify, describe_exit
 from ccf_operator.domain.helper_pods.policy import BACKFILL_BACKOFF, Kind
 from ccf_operator.domain.nodes.pod_progress import has_stalled, update_reader_progress
-from ccf_operator.domain.nodes.scrubbing import damaged_volumes
 from ccf_operator.domain.observation import Observation, PodView
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.protection.write_check import lacks_ledger
+from ccf_operator.domain.volumes.ledgers import damaged_volumes
 from ccf_operator.model import names
 
 MIN_COMPLETE_NODES = 2

@@ -7,8 +7,9 @@ from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.membership.joiner_planning import NODE_BACKOFF, PLACELESS, is_machine_available
+from ccf_operator.domain.membership.joiner_planning import NODE_BACKOFF, PLACELESS
 from ccf_operator.domain.nodes.image_refusals import may_start_first_node
+from ccf_operator.domain.nodes.machines import is_machine_available
 from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec, is_claim_unbound
 from ccf_operator.domain.nodes.pod_progress import has_waited_too_long, may_have_started, was_start_interrupted
 from ccf_operator.domain.nodes.termination import describe_ccf_failure, may_have_run_unseen

@@ -15,15 +15,11 @@ from ccf_operator.api.status import JoinFailures, NetworkStatus
 from ccf_operator.ccf.failure_log import refused_attestation
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.membership.joiner_planning import (
-    PLACELESS,
-    free_volumes,
-    is_cordoned,
-    is_machine_available,
-)
+from ccf_operator.domain.membership.joiner_planning import PLACELESS
 from ccf_operator.domain.membership.known_to_primary import is_rolled_back
 from ccf_operator.domain.membership.trust_objections import is_target_gone
 from ccf_operator.domain.nodes.active_writers import found_active_writer
+from ccf_operator.domain.nodes.machines import is_cordoned, is_machine_available
 from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec, is_claim_unbound, matches_wanted_spec
 from ccf_operator.domain.nodes.pod_progress import (
     START_INTERRUPTED,
@@ -47,6 +43,7 @@ from ccf_operator.domain.placement.arrivals import has_placement_failed
 from ccf_operator.domain.quorum.eviction_protection import runs_in_pending_pod
 from ccf_operator.domain.quorum.node_verdict import is_working
 from ccf_operator.domain.quorum.service import ServiceView, is_pending
+from ccf_operator.domain.volumes.reuse import free_volumes
 
 REATTACH_WAIT = timedelta(minutes=2)
 """How long a disk may take to attach to another Kubernetes node. A drain evicts the old node after three minutes."""

@@ -7,16 +7,15 @@ the joiner upgrades the network to the next major CCF version (`ccf/versions/upg
 
 from __future__ import annotations
 
-import math
-from collections.abc import Iterable, Iterator, Set
+from collections.abc import Iterator, Set
 from datetime import timedelta
 
 from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.api.node_status import Command, LedgerHistory, NodeRecord, StopReason
 from ccf_operator.api.service_status import ServiceStatus
-from ccf_operator.api.spec import AccessMode, CCFNetworkSpec
+from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.api.volume_status import LedgerCheck, VolumeRecord
+from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import IN_A_SERVICE
 from ccf_operator.contract.stage_report import parse_report
@@ -26,59 +25,18 @@ from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_chan
 from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners, safe_start_of_joiners
 from ccf_operator.domain.membership.backfill import backfill_source, receiving_pod, source_in_turn
-from ccf_operator.domain.nodes.scrubbing import damaged_volumes
-from ccf_operator.domain.nodes.volume_use import known_ledger_bytes, last_measurement
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.quorum.service import is_pending
 from ccf_operator.domain.quorum.unheard_by_primary import is_lost
+from ccf_operator.domain.volumes.disk_space import known_ledger_bytes
+from ccf_operator.domain.volumes.ledgers import damaged_volumes, is_known_damaged
+from ccf_operator.domain.volumes.snapshots import LARGE_LEDGER, least_snapshot
 from ccf_operator.model import names
 from ccf_operator.model.txid import TxID, recovered_tx_id
 
 UNHEARD = timedelta(minutes=1)
 """How long the operator assumes that a joiner that has not responded yet will copy the whole ledger."""
-
-LARGE_LEDGER = 64 << 20
-"""The size, in bytes, from which a ledger counts as long regardless of its transaction count.
-
-Below it, the primary can buffer one copy for each of two joiners within the default memory request.
-"""
-
-
-def least_snapshot(status: NetworkStatus, spec: CCFNetworkSpec) -> int | None:
-    """Return the lowest snapshot seqno that is worth starting from, or None if nodes must not start from snapshots.
-
-    A node that starts from a snapshot gets the older ledger files from a sender pod. That pod cannot mount a
-    ReadWriteOncePod volume, so the result is None for that access mode.
-
-    The result is normally `spec.snapshots.txCount`. For a large ledger with few transactions, it is lowered to half of
-    the transactions, but no further. Joiners with a snapshot start concurrently, and two that each copy nearly
-    everything use more of the primary's memory than two that copy in sequence.
-    """
-    mark = status.high_water_mark
-    if spec.storage.access_mode is AccessMode.READ_WRITE_ONCE_POD:
-        return None
-    # During a recovery, no live node shows the size, so use the measurements of all volumes too.
-    measured = (it.ledger_bytes or 0 for it in map(last_measurement, status.volumes) if it is not None)
-    if mark is None or max([known_ledger_bytes(status), *measured]) < LARGE_LEDGER:
-        return spec.snapshots.tx_count
-    return min(spec.snapshots.tx_count, (mark.tx_id.seqno + 1) // 2)
-
-
-def least_snapshot_of_candidates(
-    status: NetworkStatus, spec: CCFNetworkSpec, checks: Iterable[LedgerCheck | None]
-) -> int | None:
-    """Return the lowest snapshot seqno that candidates may start from, or None if they must replay the whole ledger.
-
-    A primary that started from a snapshot refuses joiners that start earlier. Each joiner then depends on a sender pod,
-    which must be able to read the volume of whichever node is the primary. The result is therefore None if `checks`,
-    the last scrub results of the volumes, show that a helper pod could not read one of them.
-
-    Joiners cannot rely on the snapshots that are already on their volumes instead. The primary may have started from a
-    newer one, and a new volume has none.
-    """
-    could_not_read = any(check is not None and check.problem is not None and not check.without_node for check in checks)
-    return None if could_not_read else least_snapshot(status, spec)
 
 
 def is_ledger_short(context: ReadOnlyContext, target: NodeRecord) -> bool:
@@ -137,30 +95,6 @@ def _recovered_from(service: ServiceStatus) -> TxID | None:
         return recovered_tx_id(service.create_tx_id) if service.create_tx_id is not None else None
     except ValueError:
         return None
-
-
-def is_known_damaged(volume: VolumeRecord) -> bool:
-    """Return whether a scrubber or a copier found damage in a generation of the ledger on this volume.
-
-    A joiner must not reuse such a ledger, and it may not notice the damage itself. It checks only samples of the files
-    that a checkpoint marks as verified, and the pod that found the damage may have left that checkpoint unchanged.
-    """
-    return volume.check is not None and volume.check.damage is not None and volume.check.generation in volume.lineage
-
-
-def most_complete_first(status: NetworkStatus, volumes: Iterable[VolumeRecord]) -> list[VolumeRecord]:
-    """Sort spare volumes by how little of the service's ledger they lack."""
-    attempt = status.attempt
-    current = set(map(attempt.node_volumes.get, attempt.configuration)) if attempt is not None else ()
-
-    def completeness(volume: VolumeRecord) -> tuple[float, ...]:
-        is_intact = bool(volume.lineage) and not is_known_damaged(volume)
-        left_at = volume.left_at.timestamp() if volume.left_at else 0  # Release 0.3.0 did not record it.
-        verified = volume.check.up_to.seqno if volume.check and volume.check.up_to else 0
-        recency = (math.inf,) if volume.name in current else (left_at, verified)
-        return is_intact, volume.service == status.service.public_key, *recency
-
-    return sorted(volumes, key=completeness, reverse=True)
 
 
 def file_sources(status: NetworkStatus, joiner: NodeRecord) -> list[NodeRecord]:

@@ -25,12 +25,12 @@ from ccf_operator.domain.membership.reconfiguration import Membership, Replaceme
 from ccf_operator.domain.membership.trust_objections import trust_objection
 from ccf_operator.domain.nodes.disruptions import disruption_of
 from ccf_operator.domain.nodes.ownership import UnrecordedNodes
-from ccf_operator.domain.nodes.scrubbing import damaged_volumes
 from ccf_operator.domain.nodes.sidecars import may_await_sidecar_volume
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.placement.departures import Outgoing, removal_order
 from ccf_operator.domain.quorum.node_verdict import is_behind, is_working
 from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes, unrecorded_nodes
+from ccf_operator.domain.volumes.ledgers import damaged_volumes
 
 
 @dataclass(frozen=True)

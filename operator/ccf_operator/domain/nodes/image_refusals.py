@@ -17,7 +17,7 @@ from ccf_operator.ccf.versions.upgrades import (
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.image_probe import has_run, is_awaited
-from ccf_operator.domain.nodes.scrubbing import present_check
+from ccf_operator.domain.nodes.ledger_sources import present_check
 from ccf_operator.domain.security_policy import has_usable_policy
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.service_status import Participation
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.api.volume_status import LedgerCheck, VolumeRecord
 
 
 def primary_of(network: NetworkStatus) -> NodeRecord | None:
@@ -26,3 +27,13 @@ def uncompared_volumes(status: NetworkStatus) -> set[str]:
         if (volume := status.volume(record.volume)) is not None and volume.deferred_generation is not None
         if volume.check is None or volume.check.generation < volume.deferred_generation or not volume.check.whole_at
     }
+
+
+def present_check(status: NetworkStatus, record: NodeRecord) -> LedgerCheck | None:
+    """Return the last check of a node's volume, if it covered the generation that this node writes."""
+    volume = status.volume(record.volume)
+    return check_of(volume, record.generation) if volume is not None else None
+
+
+def check_of(volume: VolumeRecord, generation: int) -> LedgerCheck | None:
+    return volume.check if volume.check is not None and volume.check.generation == generation else None

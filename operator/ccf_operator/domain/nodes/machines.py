@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from ccf_operator.api.node_status import Machine
-from ccf_operator.domain.observation import MachineView, PodView
+from ccf_operator.domain.observation import MachineView, Observation, PodView
 
 
 def machine_of_pod(known: Machine | None, pod: PodView, machines: Mapping[str, MachineView] | None) -> Machine | None:
@@ -42,3 +42,27 @@ def machine_of_live_node(known: Machine | None, machines: Mapping[str, MachineVi
     """Return the Kubernetes node of a CCF node that is proven alive, with the UID of the current Node object."""
     found = (machines or {}).get(known.name) if known is not None else None
     return known.model_copy(update={"uid": found.uid}) if known is not None and found is not None else known
+
+
+def is_machine_available(machines: Mapping[str, MachineView] | None, machine: str) -> bool:
+    """Return whether a Kubernetes node can run pods. Assume that it can if Node objects cannot be read."""
+    if machines is None:
+        return True
+    found = machines.get(machine)
+    return found is not None and found.ready and not found.out_of_service
+
+
+def is_cordoned(machines: Mapping[str, MachineView] | None, machine: str) -> bool:
+    """Return whether a Kubernetes node accepts no new pods because it is being drained or soon will be."""
+    found = (machines or {}).get(machine)
+    return found is not None and found.cordoned
+
+
+def accepts_pods(observation: Observation, machine: str) -> bool:
+    """Return whether a Kubernetes node works, and is not known to have a cordon or a taint that repels new pods."""
+    is_tainted = any(host.name == machine and not host.schedulable for host in observation.hosts or ())
+    return (
+        is_machine_available(observation.machines, machine)
+        and not is_cordoned(observation.machines, machine)
+        and not is_tainted
+    )

@@ -16,25 +16,25 @@ from ccf_operator.contract.layout import STAGE
 from ccf_operator.domain.cluster.newer_formats import newer_formats
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.helper_pods.policy import Kind, kind_of
-from ccf_operator.domain.membership.joiner_planning import unused_volumes
 from ccf_operator.domain.membership.known_to_primary import describe_unregistered, unregistered_joiners
-from ccf_operator.domain.membership.volume_room import missing_room
 from ccf_operator.domain.nodes import unresponsive
 from ccf_operator.domain.nodes.published_names import describe_missing_record, joiners_without_record
 from ccf_operator.domain.nodes.termination import describe_ccf_failure, found_no_room
 from ccf_operator.domain.nodes.unexpected_answers import as_unusable, overdue_answers, request_of
 from ccf_operator.domain.nodes.unresponsive import REPORTED_AFTER
-from ccf_operator.domain.nodes.volume_use import (
-    describe_use,
-    has_started_since_measured,
-    is_measured_without_node,
-    volume_use,
-)
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.obstacles import kubernetes_events
 from ccf_operator.domain.obstacles.services import may_be_missing, seconds_unready, service_problems
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.refused_secrets import refused_for_archive, refused_for_nodes
+from ccf_operator.domain.volumes.disk_space import (
+    describe_use,
+    has_started_since_measured,
+    is_measured_without_node,
+    volume_use,
+)
+from ccf_operator.domain.volumes.reuse import unused_volumes
+from ccf_operator.domain.volumes.room import missing_room
 from ccf_operator.model import names
 from ccf_operator.model.allowed_secrets import describe_refused
 

@@ -22,9 +22,9 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.observation import FINAL_PHASES, HostView
 from ccf_operator.domain.placement.departures import Outgoing, cost_after
 from ccf_operator.domain.placement.layout import Cost, Layout
-from ccf_operator.domain.placement.topology import other_hosts
 from ccf_operator.domain.quorum.node_verdict import has_all_nodes
 from ccf_operator.domain.quorum.quorum_loss import majority
+from ccf_operator.domain.volumes.attachment import other_hosts
 from ccf_operator.model.labels import ZONE
 
 TENTATIVE_WAIT = timedelta(seconds=30)

@@ -10,13 +10,8 @@ from ccf_operator.api.pod_settings import Spread
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.observation import HostView, Observation
 from ccf_operator.domain.placement.spread import Crowding, best_spread, crowding
-from ccf_operator.domain.placement.topology import (
-    other_hosts,
-    room_per_domain,
-    schedulable_hosts,
-    spread_constraints,
-    spread_keys,
-)
+from ccf_operator.domain.placement.topology import room_per_domain, schedulable_hosts, spread_constraints, spread_keys
+from ccf_operator.domain.volumes.attachment import other_hosts
 from ccf_operator.model.labels import HOSTNAME, ZONE
 
 Cost = tuple[Crowding, ...]

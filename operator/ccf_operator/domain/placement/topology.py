@@ -6,7 +6,6 @@ from collections import Counter
 from typing import NamedTuple
 
 from ccf_operator.api.pod_settings import Pods, Spread
-from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.observation import HostView, Observation
 from ccf_operator.model.labels import HOSTNAME, ZONE
 
@@ -45,21 +44,6 @@ def domain_of(observation: Observation, machine: str | None, key: str) -> str | 
         return machine
     found = (observation.machines or {}).get(machine)
     return found.labels.get(key) if found is not None else None
-
-
-def other_hosts(observation: Observation, volume: VolumeRecord) -> dict[str, HostView]:
-    """Return the Kubernetes nodes that can attach a volume, other than its last one, by name.
-
-    The node affinity of the PersistentVolume decides. Without one, the volume is assumed to stay in its zone.
-    """
-    disk = observation.persistent_volumes.get(volume.persistent_volume or "")
-
-    def attaches(host: HostView) -> bool:
-        if disk is None or disk.affinity is None:
-            return host.domain(ZONE) == volume.zone
-        return any(all(host.labels.get(key, host.domain(key)) in term[key] for key in term) for term in disk.affinity)
-
-    return {host.name: host for host in observation.hosts or () if host.name != volume.machine and attaches(host)}
 
 
 def schedulable_hosts(observation: Observation) -> list[HostView]:

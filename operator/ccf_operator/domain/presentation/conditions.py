@@ -34,16 +34,8 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.governance.certificates import describe_expiry, expiring_certificates, operator_renews
 from ccf_operator.domain.governance.operator_member import MEMBERS_CANNOT_OPEN, member_standing, opening_problem
 from ccf_operator.domain.modes import source_result
-from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
+from ccf_operator.domain.nodes.ledger_sources import present_check, uncompared_volumes
 from ccf_operator.domain.nodes.records import receives_traffic
-from ccf_operator.domain.nodes.scrubbing import (
-    damaged_spare_volumes,
-    damaged_volumes,
-    is_at_rest,
-    is_scrubbed,
-    present_check,
-    spare_checks,
-)
 from ccf_operator.domain.observation import ClaimView, Observation
 from ccf_operator.domain.obstacles.services import (
     SERVICES_READY,
@@ -90,6 +82,8 @@ from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.recovery.data_loss.assessment import incomplete_volumes
 from ccf_operator.domain.refused_secrets import refused_for_archive, refused_for_ccf
 from ccf_operator.domain.sentences import join_sentences
+from ccf_operator.domain.volumes.ledgers import damaged_spare_volumes, damaged_volumes, spare_checks
+from ccf_operator.domain.volumes.scrub_reasons import is_at_rest, is_scrubbed
 from ccf_operator.model.allowed_secrets import describe_refused
 from ccf_operator.model.command_lines import kubectl_command
 from ccf_operator.model.plurals import counted

@@ -5,9 +5,10 @@ from __future__ import annotations
 from ccf_operator.api.node_status import Command, Fallback, NodeRecord
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.membership.ledger_history import is_known_damaged, least_snapshot
 from ccf_operator.domain.presentation.message import listed
 from ccf_operator.domain.recovery.results import stage_report
+from ccf_operator.domain.volumes.ledgers import is_known_damaged
+from ccf_operator.domain.volumes.snapshots import least_snapshot
 from ccf_operator.model import names
 
 _EXPLANATIONS = {

@@ -8,8 +8,8 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod
-from ccf_operator.domain.membership.joiner_planning import is_machine_available
 from ccf_operator.domain.nodes.liveness import is_reported_running
+from ccf_operator.domain.nodes.machines import is_machine_available
 from ccf_operator.domain.nodes.termination import may_be_running
 from ccf_operator.domain.nodes.unreported import nodes_without_pods, unreported_nodes
 from ccf_operator.domain.obstacles.tracking import obstacles_of

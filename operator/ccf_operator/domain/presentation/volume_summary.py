@@ -11,8 +11,6 @@ from ccf_operator.domain.archive.standby import followed_volumes
 from ccf_operator.domain.cluster.expansion import pending_expansions
 from ccf_operator.domain.cluster.storage_limits import abandoned_claims, oversized_claims
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.nodes.scrubbing import is_scrubbed
-from ccf_operator.domain.nodes.volume_use import describe_use, volumes_in_use
 from ccf_operator.domain.presentation.message import (
     ConditionState,
     Message,
@@ -22,6 +20,8 @@ from ccf_operator.domain.presentation.message import (
     listed,
 )
 from ccf_operator.domain.sentences import join_sentences
+from ccf_operator.domain.volumes.disk_space import describe_use, volumes_in_use
+from ccf_operator.domain.volumes.scrub_reasons import is_scrubbed
 from ccf_operator.model.command_lines import kubectl_command
 from ccf_operator.model.quantities import readable_size
 

@@ -10,11 +10,10 @@ from collections.abc import Iterable, Mapping, Set
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from ccf_operator.api.node_status import Command, NodeRecord
+from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.service_status import Configuration, HighWaterMark, ServiceStatus
 from ccf_operator.api.spec import ServiceIdentity
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.node_responses import Ack, ConsensusConfig, ConsensusDetails, NodeAnswers
 from ccf_operator.ccf.states import LeadershipState, MembershipState, ServiceState, StartupState
 from ccf_operator.ccf.versions.upgrades import updated_versions
@@ -294,31 +293,6 @@ def committed_before(context: ReadOnlyContext) -> TxID | None:
     """Return the greatest committed TxID that the service's nodes reported since the previous reconcile."""
     reported = context.observation.committed
     return reported.tx_id if reported is not None and reported.service == context.status.service.public_key else None
-
-
-def updated_volumes(status: NetworkStatus) -> list[VolumeRecord]:
-    """Return the volume records, updated with the generations that hold the open service's ledger.
-
-    A joiner's generation is a complete copy. A winner's generation is complete only with the generations before it.
-    Nodes of pending configurations count too, because their acknowledgements may have committed transactions.
-    """
-    service, known = status.service, status.configuration
-    if service.opened_at is None or known is None:
-        return status.volumes
-    trusted = set(known.nodes).union(*known.pending)
-    return [_with_ledger(status, volume, trusted) for volume in status.volumes]
-
-
-def _with_ledger(status: NetworkStatus, volume: VolumeRecord, trusted: Set[str]) -> VolumeRecord:
-    key = status.service.public_key
-    for record in status.nodes_on_volume(volume.name):
-        if record.node_id not in trusted or record.generation <= max(volume.lineage, default=-1):
-            continue
-        holds_a_copy = bool(volume.lineage) and volume.service == key
-        if record.command is Command.RECOVER or (holds_a_copy and record.joined_at is None):
-            continue
-        volume = volume.model_copy(update={"lineage": [record.generation], "service": key})
-    return volume
 
 
 def id_or_name(record: NodeRecord) -> str:

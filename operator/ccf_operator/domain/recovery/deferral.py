@@ -11,7 +11,7 @@ from ccf_operator.api.spec import CCFNetworkSpec, Recovery
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.ledger_sources import is_known_as_damaged
-from ccf_operator.domain.nodes.scrubbing import is_scrubbed
+from ccf_operator.domain.volumes.scrub_reasons import is_scrubbed
 
 _USABLE_RESULTS = (None, CandidateResult.RECOVERED, CandidateResult.SURPASSED)
 

@@ -18,7 +18,6 @@ from ccf_operator.api.volume_status import ScrubFailure
 from ccf_operator.domain.cluster.deletions import why_not_readable
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod
-from ccf_operator.domain.membership.ledger_history import least_snapshot_of_candidates
 from ccf_operator.domain.nodes.termination import prove_pod_termination
 from ccf_operator.domain.nodes.unreported import unreported_state
 from ccf_operator.domain.observation import MachineView, Observation, only_reads
@@ -26,6 +25,7 @@ from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.quorum.survivors import read_survivor
 from ccf_operator.domain.recovery.deferral import expects_deferral
 from ccf_operator.domain.sentences import join_sentences
+from ccf_operator.domain.volumes.snapshots import least_snapshot_of_candidates
 from ccf_operator.model.durations import milliseconds
 
 STOPPING = timedelta(seconds=60)

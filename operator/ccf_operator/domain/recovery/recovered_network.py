@@ -30,13 +30,7 @@ from ccf_operator.domain.quorum.quorum_loss import (
     majority,
     possible_configurations,
 )
-from ccf_operator.domain.quorum.service import (
-    ServiceView,
-    id_or_name,
-    possibly_trusted,
-    terminated_nodes,
-    view_service,
-)
+from ccf_operator.domain.quorum.service import ServiceView, id_or_name, possibly_trusted, terminated_nodes, view_service
 from ccf_operator.domain.recovery.awaited_steps import AwaitedStep, awaited_step
 from ccf_operator.domain.recovery.fencing import is_machine_down
 from ccf_operator.domain.recovery.orphaned_joiners import are_joiners_orphaned, committed_nodes, was_never_open

@@ -14,8 +14,9 @@ from ccf_operator.api.node_status import NodeRecord, PodState
 from ccf_operator.api.spec import Evictions
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.membership.joiner_planning import is_cordoned, service_joiners
+from ccf_operator.domain.membership.joiner_planning import service_joiners
 from ccf_operator.domain.nodes.image_refusals import joiner_refusal
+from ccf_operator.domain.nodes.machines import is_cordoned
 from ccf_operator.domain.nodes.pod_progress import UNTIL_IT_RUNS
 from ccf_operator.domain.nodes.published_names import awaits_record_since
 from ccf_operator.domain.nodes.records import trusted_node_ids

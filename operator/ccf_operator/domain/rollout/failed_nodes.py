@@ -10,10 +10,11 @@ from datetime import timedelta
 
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.membership.joiner_planning import accepts_pods, service_joiners
+from ccf_operator.domain.membership.joiner_planning import service_joiners
 from ccf_operator.domain.membership.known_to_primary import is_response_pending
 from ccf_operator.domain.membership.scaling import coming_joiners
 from ccf_operator.domain.nodes.liveness import is_reported_running
+from ccf_operator.domain.nodes.machines import accepts_pods
 from ccf_operator.domain.quorum.node_verdict import NodeVerdict, has_failed, has_reliable_quorum, is_working, judge_node
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.rollout.revisions import ReplacementCause, replacement_cause

@@ -11,11 +11,11 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.scaling import current_membership
-from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
-from ccf_operator.domain.nodes.scrubbing import damaged_volumes, present_check
+from ccf_operator.domain.nodes.ledger_sources import present_check, uncompared_volumes
 from ccf_operator.domain.quorum.node_verdict import has_failed
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.quorum.service import ServiceView
+from ccf_operator.domain.volumes.ledgers import damaged_volumes
 from ccf_operator.model.durations import Duration
 
 REPLACED_AFTER = timedelta(minutes=10)

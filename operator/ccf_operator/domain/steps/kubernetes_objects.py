@@ -26,7 +26,6 @@ from ccf_operator.domain.governance.endpoint import governance_label_changes
 from ccf_operator.domain.membership.backfill import backfill_changes
 from ccf_operator.domain.membership.deleted_claims import claim_changes
 from ccf_operator.domain.membership.ledger_history import sender_changes
-from ccf_operator.domain.membership.surplus_volumes import needed_volume_records, surplus_volumes
 from ccf_operator.domain.network_deletion import termination_changes
 from ccf_operator.domain.nodes.image_probe import probe_changes
 from ccf_operator.domain.nodes.join_interface import wanted_network_policy
@@ -38,17 +37,12 @@ from ccf_operator.domain.nodes.records import (
     needed_records,
     pod_changes,
 )
-from ccf_operator.domain.nodes.scrubbing import scrub_changes
 from ccf_operator.domain.nodes.sidecars import sidecar_changes
 from ccf_operator.domain.phase.facts import Facts
 from ccf_operator.domain.protection.write_check import write_checker_changes
 from ccf_operator.domain.quorum.disruption_budgets import budget_changes
 from ccf_operator.domain.quorum.primary_endpoint import primary_label_changes
-from ccf_operator.domain.quorum.service import (
-    ServiceView,
-    is_overlap_over,
-    previous_certificate,
-)
+from ccf_operator.domain.quorum.service import ServiceView, is_overlap_over, previous_certificate
 from ccf_operator.domain.recovery.comparison import comparer_changes
 from ccf_operator.domain.restore.from_backup import restore_changes
 from ccf_operator.domain.rollout.autoscaler import autoscaler_changes
@@ -59,6 +53,8 @@ from ccf_operator.domain.steps.active_site import ensure_attempt_pods
 from ccf_operator.domain.steps.nodes import NodesOutcome
 from ccf_operator.domain.steps.standby import ensure_standby_pods
 from ccf_operator.domain.steps.summary import write_summary
+from ccf_operator.domain.volumes.scrubbing import scrub_changes
+from ccf_operator.domain.volumes.surplus import needed_volume_records, surplus_volumes
 
 
 def update_announcements(draft: Draft, service: ServiceView) -> None:

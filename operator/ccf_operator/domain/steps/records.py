@@ -11,11 +11,9 @@ from ccf_operator.domain.cluster.newer_formats import updated_newer_layout
 from ccf_operator.domain.cluster.storage_limits import storage_status
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.backfill import backfill_events, updated_backfill
-from ccf_operator.domain.membership.surplus_volumes import updated_continuation
 from ccf_operator.domain.nodes.durability import updated_durability, with_disk_evidence
 from ccf_operator.domain.nodes.image_probe import image_events, probed_images, updated_images
 from ccf_operator.domain.nodes.records import unreached_ids
-from ccf_operator.domain.nodes.volume_use import updated_room
 from ccf_operator.domain.obstacles.answer_tracking import updated_unexpected_answers
 from ccf_operator.domain.obstacles.sources import find_obstacles, refusal_events
 from ccf_operator.domain.obstacles.tracking import updated_obstacles
@@ -25,6 +23,8 @@ from ccf_operator.domain.protection.write_check import updated_write_check
 from ccf_operator.domain.rollout.fallback import fallback_events, find_fallback
 from ccf_operator.domain.spec_digests import storage_digest
 from ccf_operator.domain.steps import corrections, node_records
+from ccf_operator.domain.volumes.disk_space import updated_room
+from ccf_operator.domain.volumes.redundancy import updated_continuation
 from ccf_operator.model.labels import ZONE
 
 

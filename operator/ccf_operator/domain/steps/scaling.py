@@ -17,9 +17,7 @@ from ccf_operator.domain.membership.scaling import (
     staying_joiners,
 )
 from ccf_operator.domain.pending_events import Event
-from ccf_operator.domain.quorum.service import (
-    ServiceView,
-)
+from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.rollout.progress import (
     RolloutPlan,
     add_replacement,

@@ -9,13 +9,6 @@ from ccf_operator.domain.membership.first_node import identified_service
 from ccf_operator.domain.membership.joiner_planning import service_joiners
 from ccf_operator.domain.membership.known_to_primary import following_nodes, may_serve
 from ccf_operator.domain.membership.volume_user import volume_user
-from ccf_operator.domain.nodes.scrubbing import (
-    damage_events,
-    damaged_spare_volumes,
-    damaged_volumes,
-    new_ledger_checks,
-    removed_generations,
-)
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.absence import updated_absence
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
@@ -24,13 +17,15 @@ from ccf_operator.domain.quorum.service import (
     updated_configuration,
     updated_high_water_mark,
     updated_service,
-    updated_volumes,
 )
 from ccf_operator.domain.quorum.stuck_quorum import updated_stuck_quorum
 from ccf_operator.domain.quorum.verdict import judge_quorum, judge_service_loss, verdict_events
 from ccf_operator.domain.rollout.failure_count import updated_failure_count
 from ccf_operator.domain.steps import corrections
 from ccf_operator.domain.steps.joiners import update_joined, update_unknown_joiner
+from ccf_operator.domain.volumes.ledgers import damaged_spare_volumes, damaged_volumes
+from ccf_operator.domain.volumes.lineage import updated_volumes
+from ccf_operator.domain.volumes.scrub_results import damage_events, new_ledger_checks, removed_generations
 
 
 def identify_service(draft: Draft) -> None:

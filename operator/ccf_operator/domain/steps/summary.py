@@ -8,7 +8,6 @@ from ccf_operator.api.status import Phase
 from ccf_operator.domain.cluster.claims import find_unused_claims
 from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.draft import Draft
-from ccf_operator.domain.membership.surplus_volumes import find_surplus_claims
 from ccf_operator.domain.nodes.records import (
     receives_traffic,
 )
@@ -22,12 +21,11 @@ from ccf_operator.domain.presentation.obstacles import attempt_with_obstacles
 from ccf_operator.domain.presentation.phase_summary import DELETING, describe_phase, with_obstacles
 from ccf_operator.domain.presentation.standby_summary import standby_columns
 from ccf_operator.domain.protection.opening_hold import opening_hold
-from ccf_operator.domain.quorum.service import (
-    ServiceView,
-)
+from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.quorum.stalls import updated_commit_stall, updated_connection_stall
 from ccf_operator.domain.steps.nodes import NodesOutcome
 from ccf_operator.domain.steps.placement import report_survival
+from ccf_operator.domain.volumes.surplus import find_surplus_claims
 from ccf_operator.model import labels
 
 

@@ -8,9 +8,10 @@ from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.api.status import JoinFailures
 from ccf_operator.api.volume_status import LedgerCheck, VolumeRecord
-from ccf_operator.domain.membership.joiner_planning import PLACING, WantedJoiners, free_volumes
+from ccf_operator.domain.membership.joiner_planning import PLACING, WantedJoiners
 from ccf_operator.domain.spec_digests import storage_digest
 from ccf_operator.domain.steps.joiners import plan_joiners
+from ccf_operator.domain.volumes.reuse import free_volumes
 from unit.domain.given import (
     at,
     attempt,

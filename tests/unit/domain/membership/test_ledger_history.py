@@ -12,14 +12,13 @@ from ccf_operator.api.volume_status import LedgerCheck, StagedDiskSpace
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.effects import DeletePod, Effect, SendHistory
 from ccf_operator.domain.membership.ledger_history import (
-    LARGE_LEDGER,
     history_for_joiner,
     is_copying_long_ledger,
-    least_snapshot_of_candidates,
     may_fetch_snapshot,
     sender_changes,
 )
 from ccf_operator.domain.observation import ContainerView, PodView, ReadProgress
+from ccf_operator.domain.volumes.snapshots import LARGE_LEDGER, least_snapshot_of_candidates
 from ccf_operator.model import labels, names
 from ccf_operator.model.txid import TxID
 from unit.domain.given import (

@@ -9,13 +9,14 @@ from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.status import JoinFailures
 from ccf_operator.api.volume_status import LedgerCheck, StagedDiskSpace
 from ccf_operator.contract.stage_report import DiskSpaceReport, ExitCode, Outcome, Report, termination_message
-from ccf_operator.domain.membership.joiner_planning import WantedJoiners, free_volumes
-from ccf_operator.domain.membership.volume_room import missing_room
-from ccf_operator.domain.nodes.volume_use import known_ledger_bytes
+from ccf_operator.domain.membership.joiner_planning import WantedJoiners
 from ccf_operator.domain.obstacles.sources import find_obstacles
 from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
 from ccf_operator.domain.steps.joiners import plan_joiners
 from ccf_operator.domain.steps.records import update_records
+from ccf_operator.domain.volumes.disk_space import known_ledger_bytes
+from ccf_operator.domain.volumes.reuse import free_volumes
+from ccf_operator.domain.volumes.room import missing_room
 from unit.domain.given import (
     NEW,
     OLD,

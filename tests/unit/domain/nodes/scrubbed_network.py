@@ -10,8 +10,8 @@ from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.contract.scrub_report import ScrubReport
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import Effect
-from ccf_operator.domain.nodes.scrubbing import scrub_changes
 from ccf_operator.domain.observation import ContainerView, PodView
+from ccf_operator.domain.volumes.scrubbing import scrub_changes
 from ccf_operator.model import labels, names
 from unit.domain.given import (
     START,

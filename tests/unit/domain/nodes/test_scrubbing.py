@@ -14,9 +14,11 @@ from ccf_operator.contract import backup_report
 from ccf_operator.contract.scrub_report import MAX_REMOVED, ScrubReport, dump_report
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.effects import DeletePod, Effect, ScrubVolume
-from ccf_operator.domain.nodes.scrubbing import damaged_volumes, removed_generations, scrub_changes
 from ccf_operator.domain.observation import ContainerView, PodView, Terminated
 from ccf_operator.domain.steps.service import update_ledger_checks
+from ccf_operator.domain.volumes.ledgers import damaged_volumes
+from ccf_operator.domain.volumes.scrub_results import removed_generations
+from ccf_operator.domain.volumes.scrubbing import scrub_changes
 from ccf_operator.model import labels
 from ccf_operator.model.txid import TxID
 from unit.domain.given import (

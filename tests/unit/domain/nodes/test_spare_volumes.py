@@ -12,11 +12,12 @@ from ccf_operator.api.volume_status import ScrubFailure, StagedDiskSpace
 from ccf_operator.contract.scrub_report import dump_report
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import ScrubSpareVolume, ScrubVolume
-from ccf_operator.domain.membership.ledger_history import least_snapshot_of_candidates
-from ccf_operator.domain.nodes.scrubbing import damaged_spare_volumes, scrub_changes
 from ccf_operator.domain.observation import ContainerView, Terminated
 from ccf_operator.domain.presentation.conditions import updated_conditions
 from ccf_operator.domain.steps.service import update_ledger_checks
+from ccf_operator.domain.volumes.ledgers import damaged_spare_volumes
+from ccf_operator.domain.volumes.scrubbing import scrub_changes
+from ccf_operator.domain.volumes.snapshots import least_snapshot_of_candidates
 from ccf_operator.model.txid import TxID
 from unit.domain.given import at, attempt, configuration, pod, record, volume
 from unit.domain.nodes.scrubbed_network import HOUR, NODES, changes, check, context_with, network, report

@@ -6,9 +6,9 @@ import pytest
 
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.domain.draft import Draft
-from ccf_operator.domain.nodes.volume_use import transactions_left, volume_use
 from ccf_operator.domain.obstacles.sources import find_obstacles
 from ccf_operator.domain.presentation.volume_summary import summarize_filling
+from ccf_operator.domain.volumes.disk_space import transactions_left, volume_use
 from unit.domain.given import START, claim, configuration, context, record, status, terminated, volume
 
 

@@ -11,8 +11,8 @@ from ccf_operator.domain.quorum.service import (
     updated_configuration,
     updated_high_water_mark,
     updated_service,
-    updated_volumes,
 )
+from ccf_operator.domain.volumes.lineage import updated_volumes
 from unit.domain.given import (
     NEW,
     OLD,

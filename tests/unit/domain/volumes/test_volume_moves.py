@@ -3,7 +3,7 @@ from __future__ import annotations
 import pytest
 
 from ccf_operator.api.pod_settings import Pods
-from ccf_operator.domain.membership.joiner_planning import free_volumes
+from ccf_operator.domain.volumes.reuse import free_volumes
 from ccf_operator.kube.host_inventory import HostInventory
 from ccf_operator.kube.parsing import persistent_volume_view
 from ccf_operator.model.labels import HOSTNAME, ZONE

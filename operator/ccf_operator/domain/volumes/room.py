@@ -7,9 +7,9 @@ from datetime import datetime, timedelta
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.membership.ledger_history import least_snapshot
 from ccf_operator.domain.nodes.termination import found_no_room
-from ccf_operator.domain.nodes.volume_use import has_grown_since, known_ledger_bytes, last_measurement
+from ccf_operator.domain.volumes.disk_space import has_grown_since, known_ledger_bytes, last_measurement
+from ccf_operator.domain.volumes.snapshots import least_snapshot
 
 REMEMBERED = timedelta(hours=1)
 """How long the operator avoids a volume that was too full, counted from the termination of its node."""

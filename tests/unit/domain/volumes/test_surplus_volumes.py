@@ -4,8 +4,8 @@ import pytest
 
 from ccf_operator.api.node_status import Backfill
 from ccf_operator.api.service_status import QuorumStatus, Verdict
-from ccf_operator.domain.membership.surplus_volumes import MAX_LISTED, find_surplus_claims, needed_volume_records
 from ccf_operator.domain.observation import PersistentVolumeView
+from ccf_operator.domain.volumes.surplus import MAX_LISTED, find_surplus_claims, needed_volume_records
 from unit.domain.given import attempt, claim, configuration, context, pod, record, spec, terminated, volume
 from unit.domain.nodes.scrubbed_network import NODES, check, network
 

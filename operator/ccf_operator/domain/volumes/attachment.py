@@ -1,0 +1,60 @@
+"""Decides on which Kubernetes nodes a joiner could use an existing volume."""
+
+from __future__ import annotations
+
+from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.pod_settings import Spread
+from ccf_operator.api.volume_status import VolumeRecord
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.nodes.machines import is_cordoned, is_machine_available
+from ccf_operator.domain.observation import HostView, Observation
+from ccf_operator.domain.quorum.node_verdict import has_failed
+from ccf_operator.model.labels import ZONE
+
+
+def other_hosts(observation: Observation, volume: VolumeRecord) -> dict[str, HostView]:
+    """Return the Kubernetes nodes that can attach a volume, other than its last one, by name.
+
+    The node affinity of the PersistentVolume decides. Without one, the volume is assumed to stay in its zone.
+    """
+    disk = observation.persistent_volumes.get(volume.persistent_volume or "")
+
+    def attaches(host: HostView) -> bool:
+        if disk is None or disk.affinity is None:
+            return host.domain(ZONE) == volume.zone
+        return any(all(host.labels.get(key, host.domain(key)) in term[key] for key in term) for term in disk.affinity)
+
+    return {host.name: host for host in observation.hosts or () if host.name != volume.machine and attaches(host)}
+
+
+def held_volumes(context: ReadOnlyContext) -> set[str]:
+    """Return the volumes whose nodes have not terminated.
+
+    A node that is stopping because a recovery chose a winner does not count. A joiner writes its own generation, and
+    starts when the volume can be mounted.
+    """
+    return {record.volume for record in context.status.live_nodes() if not _is_stopping_for_winner(context, record)}
+
+
+def takes_joiner(context: ReadOnlyContext, machine: str) -> bool:
+    """Return whether `hostSpread` allows a joiner on a Kubernetes node."""
+    held = held_volumes(context) if context.spec.pods.host_spread is Spread.REQUIRED else ()
+    return not any(volume.machine == machine and volume.name in held for volume in context.status.volumes)
+
+
+def is_displaced(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
+    """Return whether a joiner cannot run on the Kubernetes node that last used a volume."""
+    machines = context.observation.machines
+    if (last := volume.machine) is None:
+        return False
+    return not is_machine_available(machines, last) or is_cordoned(machines, last) or not takes_joiner(context, last)
+
+
+def _is_stopping_for_winner(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a node is stopping because a winner was chosen, and will exit soon on a working kubelet."""
+    attempt = context.status.attempt
+    if attempt is None or attempt.winner is None or record.stop is None:
+        return False
+    if context.status.is_removed(record) or has_failed(record, context.now):
+        return False
+    return record.machine is None or is_machine_available(context.observation.machines, record.machine.name)

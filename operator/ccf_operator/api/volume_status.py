@@ -165,6 +165,11 @@ class VolumeRecord(StatusModel):
     continued_by: Internal[str | None] = Field(
         default=None, description="Key fingerprint of the latest service that follows `service` without any data loss."
     )
+    kept_generations: list[int] | None = Field(
+        default=None,
+        description="Earlier generations that may hold the only copy of transactions which a recovery dropped. They "
+        "are never removed, and the volume is never surplus.",
+    )
     next_generation: int = Field(default=0, description="Generation that the next node on this volume will write.")
     # The status and the plans and reports of `stage` keep the names `doubtful`, `doubts` and `openedLater`. After a
     # rollback, a previous operator release would ignore new names and forget a service that may have been opened.

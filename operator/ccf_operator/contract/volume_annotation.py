@@ -31,6 +31,9 @@ class VolumeAnnotation(StatusModel):
     lineage: list[int] = Field(
         default_factory=lambda: [0], description="The generations that together hold the ledger."
     )
+    kept_generations: list[int] | None = Field(
+        default=None, description="Earlier generations that may hold transactions which a recovery dropped."
+    )
     next_generation: int | None = Field(
         default=None, description="First generation that has not been assigned to a node."
     )

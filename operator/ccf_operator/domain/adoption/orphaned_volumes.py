@@ -458,6 +458,7 @@ def _record(claim: ClaimView, annotation: VolumeAnnotation | None, given: int) -
         uid=claim.uid,
         lineage=list(annotation.lineage),
         service=annotation.service_key,
+        kept_generations=annotation.kept_generations,
         next_generation=unused,
         possibly_opened=list(range(beyond, unused)),  # An attempt may have been in progress and opened its service.
     )

@@ -78,6 +78,7 @@ def annotation_of(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnot
         network_uid=context.uid,
         copied_from=status.copied_from,
         lineage=list(volume.lineage),
+        kept_generations=volume.kept_generations,
         next_generation=volume.next_generation,
         next_node=status.counters.next_node,
         next_volume=status.counters.next_volume,

@@ -14,6 +14,7 @@ from ccf_operator.domain.observation import annotation_on
 from ccf_operator.domain.recovery.candidates import is_unschedulable
 from ccf_operator.domain.recovery.data_loss.assessment import find_loss_below_mark, possible_voters
 from ccf_operator.domain.recovery.ranking import best_candidate, ends_within, ledger_end
+from ccf_operator.domain.recovery.two_services import is_old_service_discarded
 
 
 def volumes_without_candidate(status: NetworkStatus, attempt: Attempt) -> list[VolumeRecord]:
@@ -107,3 +108,16 @@ def is_capacity_needed(context: ReadOnlyContext) -> bool:
         for candidate in context.attempt.candidates
         if candidate.volume not in older
     )
+
+
+def is_continued_by_winner(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
+    """Return whether the winner has every committed transaction of a volume. After a loss, only a survey shows that."""
+    attempt = context.attempt
+    if attempt.base_service not in (volume.service, volume.continued_by):
+        return False
+    if not attempt.approved_loss:
+        return True
+    survey = next((candidate.survey for candidate in attempt.candidates if candidate.volume == volume.name), None)
+    if survey is None or survey.possible_later_services or is_old_service_discarded(attempt, context.uid):
+        return False
+    return ends_within(survey, attempt.base_service, context.winner.tx_id)

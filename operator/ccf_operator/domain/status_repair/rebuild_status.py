@@ -241,7 +241,7 @@ def _lineage(
 
     They come from the annotation. If the annotation describes the previous service, the generation of the winner that
     recovered it on this volume is added. A joiner's generation needs no handling here, because it is a complete copy
-    that `quorum.service.updated_volumes` records later.
+    that `volumes.lineage.updated_volumes` records later.
     """
     if annotation is None:
         return []

@@ -29,6 +29,7 @@ from ccf_operator.domain.nodes.termination import describe_ccf_failure, may_have
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.recovery.crashes import find_crash
 from ccf_operator.domain.recovery.next_attempt import new_attempt
+from ccf_operator.domain.recovery.older_volumes import is_continued_by_winner
 from ccf_operator.domain.recovery.recovered_network import snapshot_that_joiners_lack
 from ccf_operator.domain.recovery.transitions import AttemptState, check
 from ccf_operator.domain.rollout.fallback import fallback_events
@@ -219,8 +220,7 @@ def complete_attempt(draft: Draft) -> None:
         volume.service = winner.public_key
     status.prior_networks = []
     for other in status.volumes:
-        is_continued = attempt.base_service in (other.service, other.continued_by) and not attempt.approved_loss
-        other.continued_by = winner.public_key if is_continued else None
+        other.continued_by = winner.public_key if is_continued_by_winner(draft, other) else None
         other.possibly_opened = []
     for record in status.nodes:
         if record.attempt == attempt.number and record.stop is None:

@@ -24,6 +24,7 @@ from ccf_operator.domain.rollout.fallback import fallback_events, find_fallback
 from ccf_operator.domain.spec_digests import storage_digest
 from ccf_operator.domain.steps import corrections, node_records
 from ccf_operator.domain.volumes.disk_space import updated_room
+from ccf_operator.domain.volumes.dropped import updated_kept_generations
 from ccf_operator.domain.volumes.redundancy import updated_continuation
 from ccf_operator.model.labels import ZONE
 
@@ -64,6 +65,7 @@ def update_records(draft: Draft) -> None:
             volume.uid = claim.uid
         volume.zone = domain_of(draft.observation, volume.machine, ZONE) or volume.zone
         volume.continued_by = updated_continuation(draft, volume)
+        volume.kept_generations = updated_kept_generations(draft, volume)
         volume.room = updated_room(draft, volume)
         volume.newer_layout = updated_newer_layout(draft, volume)
     for record in status.nodes:

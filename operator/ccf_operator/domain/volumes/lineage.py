@@ -7,6 +7,7 @@ from collections.abc import Set
 from ccf_operator.api.node_status import Command
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
+from ccf_operator.domain.volumes.dropped import kept_after_reuse
 
 
 def updated_volumes(status: NetworkStatus) -> list[VolumeRecord]:
@@ -30,5 +31,6 @@ def _with_ledger(status: NetworkStatus, volume: VolumeRecord, trusted: Set[str])
         holds_a_copy = bool(volume.lineage) and volume.service == key
         if record.command is Command.RECOVER or (holds_a_copy and record.joined_at is None):
             continue
-        volume = volume.model_copy(update={"lineage": [record.generation], "service": key})
+        kept = kept_after_reuse(volume, key)
+        volume = volume.model_copy(update={"lineage": [record.generation], "service": key, "kept_generations": kept})
     return volume

@@ -35,7 +35,7 @@ def is_unreferenced(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
 def is_redundant(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
     """Return whether the service has every committed transaction on a volume that nothing else needs."""
     is_continued = context.status.service.public_key in (volume.service, volume.continued_by)
-    return bool(volume.lineage) and is_continued and is_unreferenced(context, volume)
+    return bool(volume.lineage) and is_continued and not volume.kept_generations and is_unreferenced(context, volume)
 
 
 def are_nodes_sufficient(context: ReadOnlyContext) -> bool:

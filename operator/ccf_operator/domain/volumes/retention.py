@@ -38,6 +38,7 @@ def unneeded_generations(status: NetworkStatus, record: NodeRecord) -> tuple[int
     if volume is None or record.generation not in volume.lineage or uncompared_volumes(status):
         return ()
     needed = {*volume.lineage, *volume.possibly_opened, *(one.generation for one in volume.claimed)}
+    needed.update(volume.kept_generations or ())
     for prior in status.prior_networks:
         needed.update(prior.lineages.get(volume.name, ()))
     return tuple(number for number in range(record.generation) if number not in needed)

@@ -63,7 +63,11 @@ def needed_volume_records(context: ReadOnlyContext) -> list[VolumeRecord]:
         volume.name
         for volume in context.status.volumes
         if volume.uid is not None and volume.name not in observation.claims and is_unreferenced(context, volume)
-        if not volume.lineage or is_redundant(context, volume) or volume_on_record(observation, volume) is None
+        if _is_empty(volume) or is_redundant(context, volume) or volume_on_record(observation, volume) is None
     }
     dropped = gone if gone and are_nodes_sufficient(context) else ()
     return [volume for volume in context.status.volumes if volume.name not in dropped]
+
+
+def _is_empty(volume: VolumeRecord) -> bool:
+    return not (volume.lineage or volume.kept_generations)

@@ -1,0 +1,50 @@
+"""Remembers the generations that may hold the only copy of transactions which a recovery dropped (rule 16).
+
+A joiner can reuse such a volume, because it writes a new generation. The volume then looks like any other copy.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from ccf_operator.api.attempt_status import AttemptSummary
+from ccf_operator.api.volume_status import VolumeRecord
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.observation import annotation_on
+from ccf_operator.model.txid import TxID
+
+
+def kept_after_reuse(volume: VolumeRecord, service: str | None) -> list[int] | None:
+    """Return a volume's `kept_generations` for the moment at which a ledger of `service` replaces its lineage."""
+    is_continued = service in (volume.service, volume.continued_by)
+    return _merged(volume.kept_generations, None if is_continued else volume.lineage)
+
+
+def updated_kept_generations(context: ReadOnlyContext, volume: VolumeRecord) -> list[int] | None:
+    """Return a volume's `kept_generations`, including those that only its PVC or `status.history` shows."""
+    claim = context.claim(volume.name)
+    annotation = annotation_on(claim) if claim is not None else None
+    if annotation is None:
+        return volume.kept_generations
+    kept = _merged(volume.kept_generations, annotation.kept_generations)
+    if not volume.lineage:  # A rebuilt status does not know how the service follows from that ledger.
+        return _merged(kept, annotation.lineage)
+    is_current = context.status.service.public_key in (volume.service, volume.continued_by)
+    if kept is None and is_current and any(_has_dropped(past, volume) for past in context.status.history):
+        return _merged(range(volume.lineage[0]))  # Release 0.4.0 did not record which generation that was.
+    return kept
+
+
+def _has_dropped(past: AttemptSummary, volume: VolumeRecord) -> bool:
+    """Return whether an attempt had an approved loss, and did not show that its winner has this volume's ledger."""
+    result = past.candidates.get(volume.name)
+    if result is None or past.tx_id is None or past.approval is None or not past.approval.possible_loss:
+        return False
+    try:
+        return TxID.parse(result.partition(" ")[2]) > past.tx_id
+    except ValueError:
+        return True
+
+
+def _merged(*generations: Iterable[int] | None) -> list[int] | None:
+    return sorted({number for numbers in generations for number in numbers or ()}) or None

@@ -6,12 +6,17 @@ that damage after the opening, and the operator then replaces the node.
 
 from __future__ import annotations
 
+from datetime import timedelta
+
 from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage, Deferral
 from ccf_operator.api.spec import CCFNetworkSpec, Recovery
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.ledger_sources import is_known_as_damaged
 from ccf_operator.domain.volumes.scrub_reasons import is_scrubbed
+
+SECOND_COPY_WAIT = timedelta(seconds=30)
+"""How long another candidate may take to show its copy before the comparison begins. A later copy still ends it."""
 
 _USABLE_RESULTS = (None, CandidateResult.RECOVERED, CandidateResult.SURPASSED)
 
@@ -34,16 +39,33 @@ def judge_deferral(context: ReadOnlyContext, candidate: Candidate) -> Deferral |
     if not survey.deferrable or is_known_as_damaged(context.status, candidate.volume):
         return Deferral.NOT_VERIFIED
     others = [
-        other
-        for other in context.attempt.candidates
-        if other.volume != candidate.volume and other.node is not None and other.result in _USABLE_RESULTS
-        if not is_known_as_damaged(context.status, other.volume)
+        other for other in context.attempt.candidates if other.volume != candidate.volume and _is_usable(context, other)
     ]
     if any(is_second_copy(other, candidate) for other in others):
         return Deferral.DEFERRED
-    is_expected = any(other.survey is None and other.stage is not CandidateStage.UNSCHEDULED for other in others)
     is_comparing = candidate.deferral is Deferral.NO_SECOND_COPY
-    return Deferral.AWAITING_SECOND_COPY if is_expected and not is_comparing else Deferral.NO_SECOND_COPY
+    if is_comparing or not any(_is_expected_soon(context, other) for other in others):
+        return Deferral.NO_SECOND_COPY
+    return Deferral.AWAITING_SECOND_COPY
+
+
+def _is_usable(context: ReadOnlyContext, candidate: Candidate) -> bool:
+    is_damaged = is_known_as_damaged(context.status, candidate.volume)
+    return candidate.node is not None and candidate.result in _USABLE_RESULTS and not is_damaged
+
+
+def _is_expected_soon(context: ReadOnlyContext, candidate: Candidate) -> bool:
+    if candidate.survey is not None or candidate.stage is CandidateStage.UNSCHEDULED:
+        return False
+    return context.now - (candidate.created_at or context.now) < SECOND_COPY_WAIT
+
+
+def has_lost_second_copy(context: ReadOnlyContext, candidate: Candidate) -> bool:
+    """Return whether a candidate counts as recovered only because of a copy that is no longer available."""
+    relies_on_copy = candidate.deferral is Deferral.DEFERRED and candidate.compared_at is None
+    if candidate.result is not CandidateResult.RECOVERED or not relies_on_copy:
+        return False
+    return judge_deferral(context, candidate) is not Deferral.DEFERRED
 
 
 def leaves_comparison_to_scrub(spec: CCFNetworkSpec, candidate: Candidate) -> bool:

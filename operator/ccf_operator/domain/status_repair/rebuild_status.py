@@ -14,7 +14,7 @@ from ccf_operator.api.base import MalformedTxID
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import Backfill, Command, LedgerHistory, NodeRecord, Staging
 from ccf_operator.api.service_status import HighWaterMark, ServiceStatus
-from ccf_operator.api.status import Counters, NetworkStatus
+from ccf_operator.api.status import Counters
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.node_responses import NetworkInfo, NodeAnswers
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
@@ -31,6 +31,7 @@ from ccf_operator.domain.observation import ClaimView, PodView, annotation_on, o
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.service import ServiceView, view_service
 from ccf_operator.domain.status_repair.stale_status import describe_evidence, is_newer_than, read_reservations
+from ccf_operator.domain.volumes.scrub_reasons import is_scrubbed
 from ccf_operator.model.labels import BACKFILL, COMMAND, NETWORK_UID, ROLE, Role
 
 
@@ -118,7 +119,7 @@ def rebuild_status(context: ReadOnlyContext) -> RebuiltStatus | None:
         context, observed.leader.network.recovery_count, observed.key
     ):
         return None
-    volumes = [_volume(context.status, claim, annotated.get(claim.name), records, observed) for claim in claims]
+    volumes = [_volume(context, claim, annotated.get(claim.name), records, observed) for claim in claims]
     if not _have_lineages(volumes, records, observed):
         return None
     return _rebuilt(context, observed, observed.leader.network, volumes, records, annotated)
@@ -209,7 +210,7 @@ def _matches_annotations(observed: ServiceView, annotated: Iterable[VolumeAnnota
 
 
 def _volume(
-    status: NetworkStatus,
+    context: ReadOnlyContext,
     claim: ClaimView,
     annotation: VolumeAnnotation | None,
     records: list[NodeRecord],
@@ -217,7 +218,7 @@ def _volume(
 ) -> VolumeRecord:
     """Return the rebuilt record of a volume. A generation that may already be assigned is never assigned again."""
     written = [record.generation for record in records if record.volume == claim.name]
-    known = status.volume(claim.name)
+    known = context.status.volume(claim.name)
     lineage = _lineage(claim, annotation, records, observed)
     if known is not None and known.service == observed.key and known.lineage[-1:] > lineage[-1:]:
         lineage = list(known.lineage)
@@ -231,7 +232,15 @@ def _volume(
         next_generation=max(given, max([*written, *lineage, *beyond], default=0) + GAP),
         machine=known.machine if known is not None else None,
         set_aside=known.set_aside if known is not None else None,
+        deferred_generation=_possibly_deferred(context, observed, max(written, default=0)),
     )
+
+
+def _possibly_deferred(context: ReadOnlyContext, observed: ServiceView, generation: int) -> int | None:
+    """Assume that a recovery left the older files of a reused volume to a scrub, because no record shows otherwise."""
+    network = observed.leader.network if observed.leader is not None else None
+    was_recovered = network is not None and network.recovery_count > 0
+    return generation if was_recovered and generation > 0 and is_scrubbed(context.spec.storage) else None
 
 
 def _lineage(

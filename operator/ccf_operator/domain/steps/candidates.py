@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from datetime import datetime
 
-from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage
+from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage, Deferral
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import NodeRecord, StopReason
 from ccf_operator.ccf.node_responses import NodeAnswers
@@ -28,7 +28,7 @@ from ccf_operator.domain.observation import PodView, RefusedEffect
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.recovery import candidates, replay, results
 from ccf_operator.domain.recovery.comparison import observe_comparison
-from ccf_operator.domain.recovery.deferral import judge_deferral
+from ccf_operator.domain.recovery.deferral import has_lost_second_copy, judge_deferral
 from ccf_operator.domain.recovery.fencing import is_machine_down, why_claim_differs
 from ccf_operator.domain.recovery.results import Deadlines, Judgement
 from ccf_operator.domain.sentences import join_sentences
@@ -65,6 +65,12 @@ def gather_results(draft: Draft) -> None:
             _yield_to_writers(draft, candidate, record)
         else:
             gather_result(draft, candidate, record)
+    for candidate in draft.attempt.candidates:
+        if has_lost_second_copy(draft, candidate):  # It counts as recovered again after its comparison.
+            candidate.deferral = Deferral.NO_SECOND_COPY
+            candidate.result = None
+            candidate.stage = CandidateStage.READING
+            candidate.progress_at = draft.now
 
 
 def _yield_to_writers(draft: Draft, candidate: Candidate, record: NodeRecord) -> None:

@@ -28,9 +28,10 @@ from ccf_operator.domain.nodes.liveness import is_running_unheard
 from ccf_operator.domain.nodes.operator_isolation import is_isolated
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.quorum.stalls import reported_stall
+from ccf_operator.domain.recovery.awaited_joiners import awaited_joiners
 from ccf_operator.domain.recovery.awaited_steps import AwaitedStep, awaited_step
 from ccf_operator.domain.recovery.next_attempt import survivors_to_keep, unfinished_start
-from ccf_operator.domain.recovery.recovered_network import awaited_joiners, losers
+from ccf_operator.domain.recovery.recovered_network import losers
 from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapshots, is_overdue
 
 _NO_SERVICE = ServiceView(key="", answers={}, primary=None)

@@ -13,41 +13,32 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from ccf_operator.api.attempt_status import Attempt, AttemptPhase, AttemptResult, Deferral, Opening, Winner
-from ccf_operator.api.node_status import Command, NodeRecord, PodState
+from ccf_operator.api.attempt_status import Attempt, AttemptPhase, AttemptResult, Opening, Winner
+from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.status import JoinFailures, NetworkStatus
 from ccf_operator.ccf.node_responses import NetworkInfo
 from ccf_operator.ccf.states import ServiceState
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import WantedJoiners
-from ccf_operator.domain.nodes.pod_progress import UNTIL_IT_RUNS
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.quorum.quorum_loss import (
     QuorumLoss,
     has_lost_majority,
     judge_loss,
-    majority,
     possible_configurations,
 )
 from ccf_operator.domain.quorum.service import ServiceView, id_or_name, possibly_trusted, terminated_nodes, view_service
 from ccf_operator.domain.recovery.awaited_steps import AwaitedStep, awaited_step
-from ccf_operator.domain.recovery.fencing import is_machine_down
 from ccf_operator.domain.recovery.orphaned_joiners import are_joiners_orphaned, committed_nodes, was_never_open
 from ccf_operator.domain.recovery.transitions import AttemptState
 from ccf_operator.domain.recovery.two_services import is_old_service_discarded, request_service_choice
-from ccf_operator.domain.recovery.waiting import GRACE, is_host_lost, is_host_occupied
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.txid import TxID
 
 JOINER_WAIT_LIMIT = timedelta(seconds=60)
 """How long the attempt waits for a joiner with no running container before it asks the members to vote."""
 
-ATTACH_WAIT_LIMIT = timedelta(minutes=5)
-"""The same limit while a joiner's disk attaches. A cloud may first have to detach it from another Kubernetes node."""
-
-LONG_HISTORY = 1 << 30
-"""The size, in bytes, from which a copy takes about as long as the rest of a recovery."""
 
 DEAD_END_CONFIRMATION_TIME = timedelta(seconds=10)
 """How long a dead end must last to be confirmed. A node shows the same state briefly while it opens the service."""
@@ -55,7 +46,7 @@ DEAD_END_CONFIRMATION_TIME = timedelta(seconds=10)
 
 def recovering_view(context: ReadOnlyContext) -> ServiceView:
     """Return the view of the recovering network from the answers of the winner and its joiners."""
-    return view_service(context, context.winner.public_key, list(_network(context)))
+    return view_service(context, context.winner.public_key, list(recovering_nodes(context)))
 
 
 def service_status(observed: ServiceView) -> str | None:
@@ -97,7 +88,8 @@ def joiners(nodes: list[NodeRecord], attempt: Attempt) -> list[NodeRecord]:
     return [r for r in nodes if r.attempt == attempt.number and r.command is Command.JOIN]
 
 
-def _network(context: ReadOnlyContext) -> Iterator[NodeRecord]:
+def recovering_nodes(context: ReadOnlyContext) -> Iterator[NodeRecord]:
+    """Yield the winner and its joiners."""
     yield from (r for r in context.status.nodes if r.name == context.winner.node)
     yield from joiners(context.status.nodes, context.attempt)
 
@@ -135,7 +127,7 @@ class UnopenableNetwork:
 
 def find_unopenable_network(context: ReadOnlyContext, observed: ServiceView) -> UnopenableNetwork | None:
     """Return why the recovering network can no longer be opened, if this reconcile alone proves that."""
-    loss, network = judge_recovering_loss(context, observed), list(_network(context))
+    loss, network = judge_recovering_loss(context, observed), list(recovering_nodes(context))
     if loss.proven:
         possible = context.attempt.network is not None and _may_have_been_opened(context.attempt, context.now)
         return UnopenableNetwork(
@@ -189,7 +181,7 @@ def judge_recovering_loss(context: ReadOnlyContext, observed: ServiceView) -> Qu
     record = context.status.node(winner.node)
     if observed.primary is not None:
         return QuorumLoss(False, f"Node {observed.primary} is the primary and has a quorum.")
-    if all(one.ended is not None for one in _network(context)):
+    if all(one.ended is not None for one in recovering_nodes(context)):
         # Some nodes may have terminated before their IDs were known.
         return QuorumLoss(True, "All nodes of the recovered service have terminated.")
     known = context.attempt.network
@@ -212,9 +204,9 @@ def _needs_terminated_nodes(context: ReadOnlyContext, observed: ServiceView) -> 
     opened the service without any running node knowing of it.
     """
     ended = terminated_nodes(context.status.nodes)
-    if has_lost_majority(committed_nodes(context, list(_network(context))), ended):
+    if has_lost_majority(committed_nodes(context, list(recovering_nodes(context))), ended):
         return False
-    living = [r for r in _network(context) if r.ended is None and r.stop is None]
+    living = [r for r in recovering_nodes(context) if r.ended is None and r.stop is None]
     named, first = named_nodes(context.attempt), context.winner.node
     reported = [observed.answers.get(r.name) for r in living if r.node_id in named or r.name == first]
     return bool(reported) and all(
@@ -287,7 +279,7 @@ def admitting_primary(status: NetworkStatus, observed: ServiceView) -> NodeRecor
 
 def missing_joiners(context: ReadOnlyContext, target: NodeRecord, network: NetworkInfo) -> WantedJoiners:
     """Return the joiners to add to the recovering network. `target` is its primary, which reported `network`."""
-    missing = context.spec.nodes - sum(r.ended is None and r.stop is None for r in _network(context))
+    missing = context.spec.nodes - sum(r.ended is None and r.stop is None for r in recovering_nodes(context))
     return WantedJoiners(missing, target, network.service_certificate, context.node_spec, context.attempt.number)
 
 
@@ -304,53 +296,3 @@ def snapshot_that_joiners_lack(failures: JoinFailures | None, attempt: Attempt) 
     if failures.last_at < (attempt.timeline.chosen_at or winner.chosen_at):
         return None
     return next((one.snapshot for one in attempt.candidates if one.node == winner.node), None)
-
-
-def are_joiners_settled(context: ReadOnlyContext) -> bool:
-    """Return whether the attempt has finished waiting for joiners, including those that do not exist yet."""
-    living = [r for r in _network(context) if r.ended is None and r.stop is None]
-    short = len(living) < context.spec.nodes
-    chosen = context.attempt.timeline.chosen_at or context.now
-    return not awaited_joiners(context) and (not short or context.now - chosen > JOINER_WAIT_LIMIT)
-
-
-def awaited_joiners(context: ReadOnlyContext) -> list[NodeRecord]:
-    """Return the joiners that delay the members' vote, because they have not caught up but may do so soon.
-
-    A joiner that got a new volume only to spread the nodes does not delay the vote if the other nodes are a majority.
-    Nor does any joiner on a new volume, if it must receive a long history that the candidates did not have to read.
-    """
-    living = [r for r in _network(context) if r.ended is None and r.stop is None]
-    surveys = (it.survey for it in context.attempt.candidates if it.survey and it.deferral is Deferral.DEFERRED)
-    is_long = any((survey.uncompared_bytes or 0) >= LONG_HISTORY for survey in surveys)
-    slow = [r for r in living if (r.placement is not None and r.placement.tentative) or (is_long and not r.generation)]
-    optional = slow if len(living) - len(slow) >= majority(context.spec.nodes) else []
-    return [
-        r
-        for r in joiners(context.status.nodes, context.attempt)
-        if r.ended is None
-        and r.stop is None
-        and r.joined_at is None
-        and r not in optional
-        and context.now <= _awaited_until(context, r)
-    ]
-
-
-def _awaited_until(context: ReadOnlyContext, record: NodeRecord) -> datetime:
-    """Return when a joiner stops delaying the vote. Once its pod is scheduled, each state has its own limit.
-
-    A majority that has caught up waits only briefly for a joiner that lacks a host or a disk, as after a zone failure.
-    """
-    joined = [it.joined_at for it in _network(context) if it.joined_at is not None and it.ended is None]
-    lacks_disk = record.state is PodState.ATTACHING and record.generation == 0
-    is_blocked = lacks_disk or record.state is PodState.UNSCHEDULED
-    lacks_host = is_host_lost(context) or is_host_occupied(context.status)
-    if is_blocked and len(joined) >= majority(context.spec.nodes) and lacks_host:
-        return max(*joined, record.planned_at, context.attempt.timeline.losers_gone_at or context.now) + GRACE
-    pod = context.pod(record)
-    if pod is not None and (pod.ccf.running or pod.stage.running):
-        return record.planned_at + context.spec.recovery.candidate_deadline
-    if record.state not in UNTIL_IT_RUNS or is_machine_down(context.observation.machines, record):
-        return record.planned_at + JOINER_WAIT_LIMIT
-    limit = ATTACH_WAIT_LIMIT if record.state is PodState.ATTACHING else JOINER_WAIT_LIMIT
-    return (record.state_since or record.planned_at) + limit

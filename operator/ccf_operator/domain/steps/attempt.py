@@ -27,6 +27,7 @@ from ccf_operator.domain.quorum.service import (
 )
 from ccf_operator.domain.quorum.survivors import is_fencing_on_time
 from ccf_operator.domain.recovery import waiting
+from ccf_operator.domain.recovery.awaited_joiners import are_joiners_settled
 from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss
 from ccf_operator.domain.recovery.data_loss.sentences import describe_assessment
 from ccf_operator.domain.recovery.deferral import leaves_comparison_to_scrub
@@ -35,7 +36,6 @@ from ccf_operator.domain.recovery.next_attempt import survivors_to_keep
 from ccf_operator.domain.recovery.ranking import are_same_forks, find_forks
 from ccf_operator.domain.recovery.recovered_network import (
     admitting_primary,
-    are_joiners_settled,
     commit_at_dead_end,
     confirm_dead_end,
     find_unopenable_network,

@@ -10,9 +10,9 @@ from ccf_operator.api.attempt_status import Candidate, Deferral
 from ccf_operator.api.status import JoinFailures
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.domain.membership.ledger_history import history_source
+from ccf_operator.domain.recovery.awaited_joiners import awaited_joiners
 from ccf_operator.domain.recovery.deferral import judge_deferral
 from ccf_operator.domain.recovery.fencing import history_for_candidate
-from ccf_operator.domain.recovery.recovered_network import awaited_joiners
 from unit.domain.given import (
     NEW,
     START,

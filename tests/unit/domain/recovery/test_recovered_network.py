@@ -20,9 +20,9 @@ from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
+from ccf_operator.domain.recovery.awaited_joiners import awaited_joiners
 from ccf_operator.domain.recovery.fencing import history_for_candidate
 from ccf_operator.domain.recovery.ranking import best_candidate
-from ccf_operator.domain.recovery.recovered_network import awaited_joiners
 from ccf_operator.domain.steps.attempt import reconcile_recovered_network
 from ccf_operator.domain.steps.attempt_lifecycle import abandon_attempt, begin_attempt
 from ccf_operator.model.txid import TxID

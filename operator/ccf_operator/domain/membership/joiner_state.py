@@ -33,6 +33,7 @@ from ccf_operator.domain.nodes.published_names import awaits_record_since
 from ccf_operator.domain.nodes.termination import (
     describe_ccf_failure,
     describe_termination,
+    found_broken_disk,
     found_no_room,
     found_no_snapshot,
     missing_bytes,
@@ -40,9 +41,11 @@ from ccf_operator.domain.nodes.termination import (
 from ccf_operator.domain.nodes.unexpected_answers import cannot_report_state
 from ccf_operator.domain.nodes.unreported import unreported_end
 from ccf_operator.domain.placement.arrivals import has_placement_failed
+from ccf_operator.domain.placement.topology import schedulable_hosts
 from ccf_operator.domain.quorum.eviction_protection import runs_in_pending_pod
-from ccf_operator.domain.quorum.node_verdict import is_working
+from ccf_operator.domain.quorum.node_verdict import has_all_nodes, is_working
 from ccf_operator.domain.quorum.service import ServiceView, is_pending
+from ccf_operator.domain.volumes.attachment import other_hosts, takes_joiner
 from ccf_operator.domain.volumes.reuse import free_volumes
 
 REATTACH_WAIT = timedelta(minutes=2)
@@ -75,8 +78,10 @@ class JoinerState(Enum):
     """The members have trusted the joiner."""
     NOT_MOVED = auto()
     """The volume could not move to another Kubernetes node. This is not a failure, because the spec is not at fault."""
+    SPARE_BROKEN = auto()
+    """A spare volume is read-only or has an I/O error. This is not a failure, because the spec is not at fault."""
     STAGE_FAILED = auto()
-    """The `stage` container failed on a reused volume, which may have become read-only."""
+    """The `stage` container failed on a reused volume, which may be the cause."""
     ENDED = auto()
     """The joiner terminated before it became part of the service."""
     TARGET_GONE = auto()
@@ -150,6 +155,7 @@ CONSEQUENCES: Mapping[JoinerState, Consequence] = {
     JoinerState.DIED_CATCHING_UP: Consequence(failure="The node terminated before it had caught up ({why})."),
     JoinerState.TRUSTED: _NO_ACTION,  # Only the members can remove a trusted node.
     JoinerState.NOT_MOVED: Consequence(StopReason.REPLACED),
+    JoinerState.SPARE_BROKEN: Consequence(StopReason.REPLACED),
     JoinerState.STAGE_FAILED: Consequence(
         StopReason.NOT_JOINED, "The node terminated ({why}).", sets_volume_aside=True
     ),
@@ -202,7 +208,7 @@ def judge_joiner(
     if observed.primary is not None and _has_move_failed(context, record):
         return JoinerState.NOT_MOVED, f"Volume {record.volume} could not move to an available Kubernetes node."
     if record.ended is not None:
-        return _judge_terminated(record, record.ended)
+        return _judge_terminated(context.status, record, record.ended)
     if observed.primary is not None:
         if (hopeless := _judge_hopeless(context, record) or _judge_abandoned(context, record, observed)) is not None:
             return hopeless
@@ -228,7 +234,10 @@ def _judge_trusted(context: ReadOnlyContext, record: NodeRecord, observed: Servi
     return JoinerState.ORPHANED if _is_orphaned(context, record, observed) else JoinerState.TRUSTED, ""
 
 
-def _judge_terminated(record: NodeRecord, ended: Ended) -> tuple[JoinerState, str]:
+def _judge_terminated(status: NetworkStatus, record: NodeRecord, ended: Ended) -> tuple[JoinerState, str]:
+    volume = status.volume(record.volume)
+    if volume is not None and volume.lineage and found_broken_disk(ended):
+        return JoinerState.SPARE_BROKEN, f"Volume {volume.name} is read-only, or its disk has failed."
     is_stage_error = ended.never_ran is NeverRan.STAGE_FAILED and ended.exit_code == ExitCode.FAILED
     state = JoinerState.STAGE_FAILED if is_stage_error and record.generation > 0 else JoinerState.ENDED
     return state, describe_termination(ended)
@@ -269,9 +278,18 @@ def _has_move_failed(context: ReadOnlyContext, record: NodeRecord) -> bool:
     if record.move_deadline is None or record.ended is not None or may_have_started(record, context.pod(record)):
         return found_active_writer(record)
     if record.state is PodState.UNSCHEDULED:
-        return context.now > record.move_deadline
+        return context.now > record.move_deadline or _misses_free_host(context, record)
     limit = min(REATTACH_WAIT, context.spec.recovery.start_deadline)
     return record.state is PodState.ATTACHING and context.now - (record.state_since or context.now) > limit
+
+
+def _misses_free_host(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a node is missing, and only its replacement's volume keeps it from a free Kubernetes node."""
+    volume = context.status.volume(record.volume)
+    if volume is None or has_all_nodes(context) or context.now - record.planned_at <= PLACELESS:
+        return False
+    free = {host.name for host in schedulable_hosts(context.observation) if takes_joiner(context, host.name)}
+    return bool(free) and free.isdisjoint({volume.machine, *other_hosts(context.observation, volume)})
 
 
 def _awaits_wrong_suffix(context: ReadOnlyContext, record: NodeRecord) -> bool:

@@ -162,6 +162,13 @@ def found_no_room(ended: Ended) -> bool:
     return ended.never_ran is NeverRan.STAGE_FAILED and ended.exit_code == ExitCode.NO_ROOM
 
 
+def found_broken_disk(ended: Ended) -> bool:
+    """Return whether the `stage` container failed with EROFS or EIO. All releases report those only as text."""
+    errors = ("Read-only file system", "Input/output error")
+    is_stage_error = ended.never_ran is NeverRan.STAGE_FAILED and ended.exit_code == ExitCode.FAILED
+    return is_stage_error and any(error in (ended.message or "") for error in errors)
+
+
 def found_no_snapshot(ended: Ended) -> bool:
     """Return whether the `stage` container failed because its joiner needs a snapshot and received none."""
     return ended.never_ran is NeverRan.STAGE_FAILED and ended.exit_code == ExitCode.NO_SNAPSHOT

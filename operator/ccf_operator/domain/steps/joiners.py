@@ -108,10 +108,18 @@ def stop_failed_joiners(draft: Draft, joiners: Iterable[NodeRecord], observed: S
                         join_sentences(f"The operator recreates node {record.name}, which had not started.", why),
                     )
                 )
-            if state is JoinerState.NOT_MOVED and (volume := draft.status.volume(record.volume)) is not None:
-                volume.move_failed_at = draft.now
-            if what.sets_volume_aside and (volume := draft.status.volume(record.volume)) is not None:
-                _set_volume_aside(volume, record)
+            if (volume := draft.status.volume(record.volume)) is not None:
+                _blame_volume(draft, volume, record, state, why)
+
+
+def _blame_volume(draft: Draft, volume: VolumeRecord, record: NodeRecord, state: JoinerState, why: str) -> None:
+    if state is JoinerState.NOT_MOVED:
+        volume.move_failed_at = draft.now
+    elif state is JoinerState.SPARE_BROKEN:
+        volume.set_aside = why
+        volume.unstarted = 0  # The cause is known, so the volume gets no further try.
+    elif CONSEQUENCES[state].sets_volume_aside:
+        _set_volume_aside(volume, record)
 
 
 def _set_volume_aside(volume: VolumeRecord, record: NodeRecord) -> None:

@@ -118,4 +118,7 @@ def _volumes_to_annotate(context: ReadOnlyContext) -> set[str]:
     has_stopped = is_serving if status.archive is None else status.archive.is_forgetting
     if has_stopped:
         return {volume.name for volume in status.volumes}
-    return {claim.name for claim in _current_claims(context)} | {record.volume for record in status.live_nodes()}
+    volumes = {claim.name for claim in _current_claims(context)}
+    if status.archive is not None and status.archive.handed_over:  # The handover has included these spares too.
+        return volumes | {volume.name for volume in status.volumes if volume.continued_by == status.service.public_key}
+    return volumes | {record.volume for record in status.live_nodes()}

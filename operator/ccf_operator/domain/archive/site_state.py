@@ -147,6 +147,8 @@ def _superseded(
         site.handed_over = True
     elif report.result is Result.DONE:  # This network has itself archived a later service, which needs no decision.
         site.promotion = Promotion()
+    if site.handed_over:
+        site = _remembering(context, site, handed_over=context.status.service.recovery_count)
     if _precedes_volumes(context, memory, found):
         site = _remembering(context, site, owned_service=report.service)
     site = _remembering(context, site, stopped_copy=context.uid if _is_copy(context) else None, original=None)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import Phase
+from ccf_operator.domain.archive.handed_over_volumes import handed_over_volumes
 from ccf_operator.domain.cluster.claims import find_unused_claims
 from ccf_operator.domain.cluster.deletions import Deletion
 from ccf_operator.domain.draft import Draft
@@ -83,7 +84,7 @@ def update_conditions(draft: Draft, deletion: Deletion | None) -> None:
     report_survival(draft)
     status.conditions = updated_conditions(draft, deletion)
     status.unused_claims = find_unused_claims(draft)
-    status.surplus_claims = find_surplus_claims(draft)
+    status.surplus_claims = find_surplus_claims(draft, handed_over_volumes(draft))
     status.observed_generation = draft.generation
     status.nodes_total = sum(record.stop is None for record in status.live_nodes())
     status.ready_nodes = f"{serving}/{draft.spec.nodes}"

@@ -5,6 +5,8 @@ A volume is redundant if the nodes have all of its committed transactions. It is
 
 from __future__ import annotations
 
+from collections.abc import Set
+
 from ccf_operator.api.status import Phase
 from ccf_operator.api.volume_status import UnusedClaims, VolumeRecord
 from ccf_operator.domain.cluster.deletions import volume_on_record
@@ -19,11 +21,12 @@ MAX_LISTED = 50
 """How many surplus PVCs the status lists at a time."""
 
 
-def find_surplus_claims(context: ReadOnlyContext) -> UnusedClaims | None:
+def find_surplus_claims(context: ReadOnlyContext, handed_over: Set[str] = frozenset()) -> UnusedClaims | None:
     """Return the surplus PVCs. The command reads the list when it runs, so an old copy deletes no needed PVC."""
     mounted = {pod.volume for pod in context.observation.pods.values()}
-    names = sorted(surplus_volumes(context) - mounted)
-    if not names or context.status.phase is not Phase.RUNNING or not are_nodes_sufficient(context):
+    spare = surplus_volumes(context) if may_list_surplus(context) else set()
+    names = sorted(spare.union(handed_over) - mounted)
+    if not names:
         return None
     path = "jsonpath={.status.surplusClaims.names[*]}"
     read = kubectl_command("get", "ccfnetwork", context.name, "-o", path, namespace=context.namespace)
@@ -31,25 +34,33 @@ def find_surplus_claims(context: ReadOnlyContext) -> UnusedClaims | None:
     return UnusedClaims(names=names[:MAX_LISTED], command=f"{read} | xargs -r {delete}")
 
 
+def may_list_surplus(context: ReadOnlyContext) -> bool:
+    """Return whether the service needs no other copy of its ledger than those of its nodes."""
+    return context.status.phase is Phase.RUNNING and are_nodes_sufficient(context)
+
+
 def surplus_volumes(context: ReadOnlyContext) -> set[str]:
     """Return the names of the redundant volumes, except for the best one that each Kubernetes node can attach.
 
-    If the Kubernetes nodes are unknown, the best `spec.nodes` volumes are kept instead.
+    If the Kubernetes nodes are unknown, the best `spec.nodes` volumes are kept instead. A volume that no joiner would
+    take now never makes another one surplus.
     """
     observation = context.observation
     covered: set[str | None] = set()
+    usable = 0
     surplus = set()
     redundant = (volume for volume in context.status.volumes if is_redundant(context, volume))
-    for rank, volume in enumerate(most_complete_first(context.status, redundant)):
+    for volume in most_complete_first(context.status, redundant):
         verdict = judge_volume(context, volume)
         if verdict.availability in (Availability.MISSING, Availability.NEWER_FORMAT):
             continue
         hosts = ({volume.machine} & (observation.machines or {}).keys()).union(other_hosts(observation, volume))
-        is_useful = not hosts <= covered or (observation.hosts is None and rank < context.spec.nodes)
-        if is_useful and not verdict.has_lasting_flaw:
-            covered |= hosts
-        else:
+        is_wanted = not hosts <= covered or (observation.hosts is None and usable < context.spec.nodes)
+        if verdict.has_lasting_flaw or not is_wanted:
             surplus.add(volume.name)
+        elif not verdict.flaws and verdict.availability is not Availability.NOT_BOUND:
+            covered |= hosts
+            usable += 1
     return surplus
 
 

@@ -1,0 +1,43 @@
+"""Finds the PVCs that a switchover left behind, once this site has a later copy of all their transactions (rule 16)."""
+
+from __future__ import annotations
+
+from ccf_operator.api.reasons import Reason
+from ccf_operator.api.site_status import ArchiveMemory
+from ccf_operator.domain.archive.memory import current_memory, memory_on
+from ccf_operator.domain.archive.standby import working_reports
+from ccf_operator.domain.cluster.newer_formats import newer_annotation
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.observation import ClaimView, annotation_on
+from ccf_operator.domain.volumes.surplus import may_list_surplus
+
+
+def handed_over_volumes(context: ReadOnlyContext) -> set[str]:
+    """Return the names of the old PVCs that can be deleted now. Those from before a failover are never among them."""
+    status = context.status
+    if status.archive is None or (recoveries := _recoveries_held(context)) is None:
+        return set()
+    unused = (claim for claim in context.observation.claims.values() if status.volume(claim.name) is None)
+    return {claim.name for claim in unused if is_handed_over(claim, current_memory(context), recoveries)}
+
+
+def _recoveries_held(context: ReadOnlyContext) -> int | None:
+    """Return the recovery count of the ledger that all volumes in use have, or None unless the site is healthy."""
+    status = context.status
+    if not status.is_standby:
+        return status.service.recovery_count if may_list_surplus(context) else None
+    reports = working_reports(context)
+    if status.reason != Reason.FOLLOWING or len(reports) < context.spec.nodes:
+        return None
+    return min(report.recovery_count or 0 for report in reports)
+
+
+def is_handed_over(claim: ClaimView, current: ArchiveMemory, recoveries: int) -> bool:
+    """Return whether a handover included this PVC's ledger, and the same archive now has a later service."""
+    ledger = annotation_on(claim)
+    memory = memory_on(claim)
+    if claim.deleting or ledger is None or memory is None or memory.handed_over is None or newer_annotation(claim):
+        return False
+    if ledger.kept_generations or not set(memory.owners) <= set(current.owners):
+        return False
+    return ledger.recovery_count <= memory.handed_over < recoveries

@@ -4582,6 +4582,10 @@ spec:
                     continuedBy:
                       description: Internal.
                       type: string
+                    keptGenerations:
+                      type: array
+                      items:
+                        type: integer
                     nextGeneration:
                       type: integer
                     doubtful:
@@ -6090,6 +6094,9 @@ spec:
                       isUnnamed:
                         description: Internal.
                         type: boolean
+                      handedOver:
+                        description: Internal.
+                        type: integer
                       stoppedCopy:
                         description: Internal.
                         type: string

@@ -42,6 +42,7 @@ from ccf_operator.domain.quorum import quorum_loss as loss
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery import ranking, recovered_network, results, tokens
+from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss
 from ccf_operator.domain.recovery.next_attempt import may_begin_attempt
 from ccf_operator.domain.recovery.results import Judgement
 from ccf_operator.domain.recovery.transitions import AttemptState
@@ -2113,6 +2114,44 @@ MUTATIONS = (
         "domain.cluster.newer_formats.newer_annotation",
         lambda _claim: None,
         UnitTest("simulation.test_restore_drill", "test_later_network_cannot_adopt_the_copy"),
+    ),
+    Mutation(
+        5,
+        "trusted disks are proof enough to skip a candidate",
+        "domain.recovery.waiting.is_loss_ruled_out",
+        lambda it: not assess_data_loss(it.status, it.attempt, it.spec.recovery).loss_possible,
+        UnitTest(
+            "simulation.test_volume_faults", "test_trusted_disks_do_not_skip_the_only_volume_whose_host_kept_its_power"
+        ),
+    ),
+    Mutation(
+        16,
+        "a reused volume forgets its dropped transactions",
+        "domain.volumes.dropped.updated_kept_generations",
+        lambda *_: None,
+        UnitTest(
+            "simulation.test_volume_faults",
+            "test_only_copy_of_dropped_transactions_is_kept_after_its_volume_is_reused",
+            {"memory": "intact"},
+        ),
+    ),
+    Mutation(
+        16,
+        "the old PVCs of a failover are surplus",
+        "domain.archive.handed_over_volumes.is_handed_over",
+        lambda *_: True,
+        UnitTest("simulation.test_handed_over_volumes", "test_old_pvcs_of_a_failover_are_not_listed"),
+    ),
+    Mutation(
+        20,
+        "a deferral outlives its second copy",
+        "domain.recovery.deferral.has_lost_second_copy",
+        lambda *_: False,
+        UnitTest(
+            "simulation.test_volume_faults",
+            "test_comparison_is_deferred_only_while_a_second_copy_exists",
+            {"copies": 0},
+        ),
     ),
     Mutation(
         41,

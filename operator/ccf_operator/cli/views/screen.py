@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
 
 from rich.console import Group, RenderableType
@@ -11,7 +11,7 @@ from rich.text import Text
 
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.service_status import Verdict
-from ccf_operator.api.status import Phase
+from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import LeadershipState
@@ -57,6 +57,8 @@ def screen(
     """
     sections = [_head(network, now), _next_step_section(network), *_warnings(network), *archive_sections(network)]
     if network.status.is_standby:  # it has no service and no nodes
+        if network.status.surplus_claims is not None:
+            sections.append(titled("Volumes", *_deletable_claims(network.status)))
         return Group(*(line for section in sections for line in (section, "")))
     if governance is not None:
         sections.append(members_section(governance))
@@ -277,13 +279,18 @@ def _volumes(network: Network) -> RenderableType:
     notes = [part for name, note in noted for part in labelled_paragraphs(f"{name}:", note or "", "warn")]
     if hidden:
         notes.append(Text(f"Older volumes without a node, not shown: {len(hidden)}."))
+    if kept := [volume.name for volume in status.volumes if volume.kept_generations]:
+        notes.append(Text(f"These volumes may hold transactions that a recovery dropped: {', '.join(kept)}."))
+    return titled("Volumes", rows, *notes, *_deletable_claims(status))
+
+
+def _deletable_claims(status: NetworkStatus) -> Iterator[Text | Commands]:
     for kind, claims in (("Unused", status.unused_claims), ("Surplus", status.surplus_claims)):
         if claims is not None:
-            notes.append(Text(f"{kind} PVCs: {', '.join(claims.names)}. To delete them, run:"))
-            notes.append(Commands(((claims.command, ""),)))
+            yield Text(f"{kind} PVCs: {', '.join(claims.names)}. To delete them, run:")
+            yield Commands(((claims.command, ""),))
     if status.surplus_claims is not None:
-        notes.append(Text("With the reclaim policy Retain, their PersistentVolumes and disks remain."))
-    return titled("Volumes", rows, *notes)
+        yield Text("With the reclaim policy Retain, their PersistentVolumes and disks remain.")
 
 
 def _verified(check: LedgerCheck | None) -> Cell:

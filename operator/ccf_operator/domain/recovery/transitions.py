@@ -71,7 +71,9 @@ TRANSITIONS = (
     ),
     Transition(_RECOVERING, _JOINING, "the winner is chosen automatically, because no committed data can be missing"),
     Transition(_APPROVAL, _JOINING, "the winner is chosen", "approve the recovery, or restore the missing volumes"),
-    Transition(_JOINING, _MEMBERS, "all other candidates have terminated, and each joiner has caught up or timed out"),
+    Transition(
+        _JOINING, _MEMBERS, "all other candidates have terminated, and each joiner has caught up or is not awaited"
+    ),
     Transition(
         _MEMBERS,
         _JOINING,

@@ -101,10 +101,11 @@ def test_spec_controls_the_deferral(settings: dict[str, Any], expected: Deferral
 
 
 @pytest.mark.parametrize(("size", "awaited"), [(1000, ["old", "new"]), (10 << 30, ["old"])])
-def test_vote_does_not_wait_for_a_long_copy_to_a_new_volume(size: int, awaited: list[str]) -> None:
+@pytest.mark.parametrize("generation", [0, 3], ids=["new volume", "spare volume"])
+def test_vote_does_not_wait_for_a_long_copy(size: int, awaited: list[str], generation: int) -> None:
     winner = staged("a", uncompared_bytes=size)
     winner.deferral = Deferral.DEFERRED
-    joiners = [record("old", attempt=1, generation=2), record("new", attempt=1)]
+    joiners = [record("old", attempt=1, generation=2, volume="v-b"), record("new", attempt=1, generation=generation)]
     node = record("r-a", command="Recover", attempt=1, generation=1)
     ctx = context(status(node, *joiners, attempt=attempt(winner, winner=chosen_node("r-a"))))
     assert [joiner.name for joiner in awaited_joiners(ctx)] == awaited

@@ -4,9 +4,11 @@ import pytest
 
 from ccf_operator.api.node_status import Backfill
 from ccf_operator.api.service_status import QuorumStatus, Verdict
+from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
 from ccf_operator.domain.observation import PersistentVolumeView
+from ccf_operator.domain.volumes.retention import unneeded_generations
 from ccf_operator.domain.volumes.surplus import MAX_LISTED, find_surplus_claims, needed_volume_records
-from unit.domain.given import attempt, claim, configuration, context, pod, record, spec, terminated, volume
+from unit.domain.given import at, attempt, claim, configuration, context, pod, record, spec, terminated, volume
 from unit.domain.nodes.scrubbed_network import NODES, check, network
 
 
@@ -40,6 +42,7 @@ def test_redundant_volume_is_surplus_and_is_forgotten_after_its_deletion():
 NEEDED = {
     "possibly opened": {"spare": {"possibly_opened": [1]}},
     "another branch": {"spare": {"service": "earlier"}},
+    "dropped transactions": {"spare": {"kept_generations": [0]}},
     "recorded node": {"nodes": [*NODES, record("s", ended=terminated())]},
     "member without a record": {"configuration": configuration("a", "b", "s")},
     "attempt": {"attempt": attempt()},
@@ -74,3 +77,21 @@ def test_report_is_bounded_and_its_command_reads_the_current_list():
         "kubectl -n default get ccfnetwork bank -o 'jsonpath={.status.surplusClaims.names[*]}'"
         " | xargs -r kubectl -n default delete pvc --ignore-not-found"
     )
+
+
+def test_retired_node_whose_exit_is_unreported_holds_only_its_own_volume():
+    status = healthy(nodes=[*NODES, record("r", stop="Retired")])
+    status.volumes.append(volume("v-r", machine="gone", deferred_generation=0))
+    assert reported(status).names == ["v-s"]
+    assert not uncompared_volumes(status)
+
+
+def test_spare_that_cannot_be_used_now_does_not_make_the_usable_ones_surplus():
+    status = healthy({"move_failed_at": at(10**6), "left_at": at(1)})
+    status.volumes += [volume("v-t"), volume("v-u")]
+    assert reported(status, hosts=None) is None
+
+
+def test_retention_leaves_the_generations_with_dropped_transactions():
+    status = healthy(used={"lineage": [3], "kept_generations": [1]})
+    assert unneeded_generations(status, record("a", generation=3)) == (0, 2)

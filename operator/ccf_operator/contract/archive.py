@@ -151,6 +151,8 @@ class ArchiveReport(ApiModel):
     problem: str | None = None
     ownership: Ownership | None = None
     former_owners: tuple[str, ...] = ()
+    has_abandoned_branch: bool | None = None
+    """Whether a recovery has dropped archived transactions."""
     has_successor: bool | None = None
     """Whether the archive has a service that was recovered from the claimed one."""
     service: str | None = None

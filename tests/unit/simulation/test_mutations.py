@@ -2130,7 +2130,7 @@ MUTATIONS = (
         "domain.volumes.dropped.updated_kept_generations",
         lambda *_: None,
         UnitTest(
-            "simulation.test_volume_faults",
+            "simulation.test_dropped_transactions",
             "test_only_copy_of_dropped_transactions_is_kept_after_its_volume_is_reused",
             {"memory": "intact"},
         ),

@@ -12,31 +12,33 @@ import pytest
 from ccf_operator.api.attempt_status import Deferral
 from ccf_operator.api.spec import Recovery
 from ccf_operator.contract.scrub_report import dump_report, parse_report
-from ccf_operator.contract.volume_annotation import read_annotation, write_annotation
 from ccf_operator.domain.effects import ScrubVolume
 from ccf_operator.model import labels, names
 from ccf_operator.stage.room import report_failure
 from unit.simulation.cloud import LongLedgerKubernetes, production_network, replace_host, upgrade_node_pool
 from unit.simulation.deferred_history import scrubbed
 from unit.simulation.kubernetes_model import IMAGES
-from unit.simulation.scenarios import has_winner, is_awaiting_members, kill, opened, reconcile_until
+from unit.simulation.scenarios import has_winner, kill, opened, reconcile_until
+from unit.simulation.volume_steps import host_in, lose_host, run_for
 
 
-def lose_host(history, host):
-    history.cluster.power_off(host)
-    history.cluster.declare_host_lost(host, deleted=False, lingers=False)
-
-
-def host_in(history, zone):
-    return next(host for host in history.trusted_machines() if history.cluster.zone(host) == zone)
-
-
-def run_for(history, seconds, step, until=lambda: False):
-    began = history.now
-    while (history.now - began).total_seconds() < seconds and not until():
-        history.reconcile()
-        history.pass_time(step)
-    return (history.now - began).total_seconds()
+def test_trusted_disks_do_not_skip_a_host_that_is_briefly_not_ready():
+    history = opened(trusted=True)
+    history.settle()
+    survivor = history.cluster.pods[history.leader().pod]
+    history.write()
+    history.write()
+    committed = len(history.committed)
+    for host in [pod.machine for pod in history.processes() if pod is not survivor]:
+        history.cluster.power_off(host, unsynced=2)
+        history.cluster.power_on(host)
+    history.cluster.machines[survivor.machine].cut = True
+    survivor.process.mute = True
+    run_for(history, 90, 5, lambda: has_winner(history))
+    history.cluster.machines[survivor.machine].cut = False
+    survivor.process.mute = False
+    run_for(history, 200, 5, lambda: has_winner(history))
+    assert history.status.attempt.winner.tx_id.seqno == committed
 
 
 def test_trusted_disks_do_not_skip_the_only_volume_whose_host_kept_its_power():
@@ -71,47 +73,6 @@ def test_node_of_a_failed_zone_is_replaced_when_an_autoscaler_adds_a_host_elsewh
     run_for(history, 30, 5)
     new = history.cluster.add_host("a")
     assert run_for(history, 600, 10, lambda: new in history.trusted_machines()) < 120
-
-
-@pytest.mark.parametrize("memory", ["intact", "lost before the reuse", "lost after the reuse", "of release 0.4.0"])
-def test_only_copy_of_dropped_transactions_is_kept_after_its_volume_is_reused(memory):
-    history = production_network("abc")
-    history.settle()
-    survivor = next(pod for pod in history.processes() if not pod.process.leads)
-    survivor.process.slow = True
-    history.write()
-    dropped = history.committed[len(history.committed)]
-    for pod in [pod for pod in history.processes() if pod is not survivor]:
-        lose_host(history, pod.machine)
-    run_for(history, 1200, 60, lambda: history.status.reason == "ApprovalRequired")
-    history.make_requested_decision()
-    run_for(history, 200, 20, lambda: is_awaiting_members(history))
-    history.run_to_completion()
-    assert dropped not in history.leader().log
-    if memory == "lost before the reuse":
-        history.lose_status()
-        history.run_to_completion()
-    upgrade_node_pool(history)
-    if memory == "lost after the reuse":
-        history.lose_status()
-        history.run_to_completion()
-    elif memory == "of release 0.4.0":
-        forget_kept_generations(history)
-    history.roll_out(replace=[node.name for node in history.status.live_nodes()])
-    history.cluster.add_host("a")
-    history.run_to_completion()
-    claims = history.cluster.claims
-    holders = {name for name in claims if any(dropped in disk.entries for disk in claims[name].generations.values())}
-    assert {volume.name for volume in history.status.volumes if volume.kept_generations} == holders != set()
-    assert not holders.intersection(history.status.surplus_claims.names if history.status.surplus_claims else ())
-
-
-def forget_kept_generations(history):
-    for volume in history.status.volumes:
-        claim = history.cluster.claims[volume.name]
-        annotation = read_annotation(claim.annotations[labels.VOLUME_ANNOTATION])
-        volume.kept_generations = annotation.kept_generations = None
-        history.cluster.annotate_claim(claim.name, claim.uid, write_annotation(annotation), labels.VOLUME_ANNOTATION)
 
 
 def test_read_only_spares_get_one_try_each_and_do_not_stop_a_rollout():

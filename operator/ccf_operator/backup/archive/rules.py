@@ -209,5 +209,6 @@ def describe(head: Head | None, result: Result = Result.WORKING, problem: str | 
     if head is not None:
         report.ownership, report.archived_at = head.ownership, head.archived_at
         report.former_owners = head.former_owners
+        report.has_abandoned_branch = bool(head.abandoned) or None
         report.service, report.recovery_count, report.tx_id = head.service, head.recovery_count, head.tx_id
     return report

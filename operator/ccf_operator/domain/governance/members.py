@@ -58,9 +58,11 @@ def _service_with_members(context: ReadOnlyContext) -> ServiceView | None:
             return None
         observed = recovering_view(context)
         awaits = awaited_step(observed)
-        return (
-            observed if are_members_awaited(context.status, awaits) or _may_have_to_withdraw(context, awaits) else None
-        )
+        if are_members_awaited(context.status, awaits) or _may_have_to_withdraw(context, awaits):
+            return observed
+        # A new status does not know yet that the operator member can trust a late joiner.
+        own = context.status.operator_member
+        return observed if attempt.phase is AttemptPhase.JOINING and own is not None and not own.usable else None
     rollout = context.status.rollout
     # A failed node that returns stays unless its removal is already proposed.
     removes_failed_node = rollout is not None and bool(rollout.remove and rollout.unhealthy_nodes)

@@ -6,7 +6,7 @@ It can only reduce one, and it has a candidate only while it may do so.
 
 from __future__ import annotations
 
-from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, CandidateStage
+from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, CandidateStage, Survey
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.context import ReadOnlyContext
@@ -111,13 +111,27 @@ def is_capacity_needed(context: ReadOnlyContext) -> bool:
 
 
 def is_continued_by_winner(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
-    """Return whether the winner has every committed transaction of a volume. After a loss, only a survey shows that."""
+    """Return whether the winner has every committed transaction of a volume."""
     attempt = context.attempt
     if attempt.base_service not in (volume.service, volume.continued_by):
         return False
     if not attempt.approved_loss:
         return True
-    survey = next((candidate.survey for candidate in attempt.candidates if candidate.volume == volume.name), None)
-    if survey is None or survey.possible_later_services or is_old_service_discarded(attempt, context.uid):
+    if is_old_service_discarded(attempt, context.uid) or may_hold_later_service(attempt, volume):
         return False
-    return ends_within(survey, attempt.base_service, context.winner.tx_id)
+    if volume.service != attempt.base_service:
+        return True  # Every ledger of a service contains all that it recovered.
+    if (survey := _survey_of(attempt, volume)) is not None:
+        return ends_within(survey, attempt.base_service, context.winner.tx_id)
+    is_judged = attempt.pinned is None and context.claim(volume.name) is not None
+    return is_judged and is_provably_older(context, volume) and not may_reduce_loss(context, volume)
+
+
+def may_hold_later_service(attempt: Attempt, volume: VolumeRecord) -> bool:
+    """Return whether the attempt has not ruled out that a failed attempt opened its service on this volume."""
+    survey = _survey_of(attempt, volume)
+    return bool(volume.possibly_opened if survey is None else survey.possible_later_services)
+
+
+def _survey_of(attempt: Attempt, volume: VolumeRecord) -> Survey | None:
+    return next((candidate.survey for candidate in attempt.candidates if candidate.volume == volume.name), None)

@@ -29,12 +29,13 @@ from ccf_operator.domain.nodes.termination import describe_ccf_failure, may_have
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.recovery.crashes import find_crash
 from ccf_operator.domain.recovery.next_attempt import new_attempt
-from ccf_operator.domain.recovery.older_volumes import is_continued_by_winner
+from ccf_operator.domain.recovery.older_volumes import is_continued_by_winner, may_hold_later_service
 from ccf_operator.domain.recovery.recovered_network import snapshot_that_joiners_lack
 from ccf_operator.domain.recovery.transitions import AttemptState, check
 from ccf_operator.domain.rollout.fallback import fallback_events
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.steps.candidate_list import add_first_candidates
+from ccf_operator.domain.volumes.dropped import also_kept, kept_after_reuse
 from ccf_operator.model.plurals import counted
 
 HISTORY = 10
@@ -106,6 +107,23 @@ def forget_prior_network(draft: Draft, opening: Opening) -> None:
     draft.status.prior_networks = [it for it in draft.status.prior_networks if it.opening is not opening]
 
 
+def discard_prior_network(draft: Draft) -> None:
+    """Forget a network that the members may have opened, but keep its ledgers."""
+    if (prior := draft.status.prior_network(Opening.POSSIBLE)) is not None:
+        _keep_ledgers(draft, prior)
+    forget_prior_network(draft, Opening.POSSIBLE)
+
+
+def keep_recovered_ledgers(draft: Draft) -> None:
+    """Keep what the attempt's own service wrote, because an administrator has chosen the old service instead."""
+    _keep_ledgers(draft, _lost_network(draft, Opening.POSSIBLE))
+
+
+def _keep_ledgers(draft: Draft, network: PriorNetwork) -> None:
+    for volume in draft.status.volumes:
+        volume.kept_generations = also_kept(volume, network.lineages.get(volume.name, ()))
+
+
 def _lost_network(context: ReadOnlyContext, opening: Opening) -> PriorNetwork:
     attempt, winner = context.attempt, context.winner
     chosen = next(c for c in attempt.candidates if c.volume == winner.volume)
@@ -145,11 +163,18 @@ def adopt_prior_network(draft: Draft) -> None:
     status, found = draft.status, draft.status.prior_network(Opening.POSSIBLE)
     if found is None:
         return
+    past = next((past for past in status.history if past.number == found.attempt), None)
+    was_lossless = past is not None and not (past.approval and past.approval.possible_loss)
+    for spare in status.volumes:
+        if was_lossless and status.service.public_key in (spare.service, spare.continued_by):
+            spare.continued_by = found.public_key
     _replace_service(status.service, found.public_key, found.certificate, found.recovery_count, draft.now)
     status.configuration, status.high_water_mark = found.configuration, None
     for name, lineage in found.lineages.items():
         volume = status.volume(name)
         if volume is not None:
+            if not set(volume.lineage) <= set(lineage):
+                volume.kept_generations = kept_after_reuse(volume, found.public_key)
             volume.lineage, volume.service = list(lineage), found.public_key
     forget_prior_network(draft, Opening.POSSIBLE)
     status.recoveries += 1
@@ -196,6 +221,7 @@ def complete_attempt(draft: Draft) -> None:
     """Replace the service with the recovered one, which is now open, and make its ledgers the current ones."""
     attempt, winner = draft.attempt, draft.winner
     status = draft.status
+    continued = {volume.name for volume in status.volumes if is_continued_by_winner(draft, volume)}
     attempt.timeline.open_at = draft.now
     _replace_service(status.service, winner.public_key, winner.service_certificate, winner.recovery_count, draft.now)
     status.service.previous_certificate = attempt.base_certificate
@@ -220,7 +246,9 @@ def complete_attempt(draft: Draft) -> None:
         volume.service = winner.public_key
     status.prior_networks = []
     for other in status.volumes:
-        other.continued_by = winner.public_key if is_continued_by_winner(draft, other) else None
+        other.continued_by = winner.public_key if other.name in continued else None
+        if attempt.approved_loss and may_hold_later_service(attempt, other):
+            other.kept_generations = also_kept(other, other.possibly_opened)
         other.possibly_opened = []
     for record in status.nodes:
         if record.attempt == attempt.number and record.stop is None:

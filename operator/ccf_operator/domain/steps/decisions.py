@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import assert_never
 
-from ccf_operator.api.attempt_status import ArchiveClaimState, CandidateResult, CandidateStage, Opening
+from ccf_operator.api.attempt_status import ArchiveClaimState, CandidateResult, CandidateStage
 from ccf_operator.api.decision import DecisionState
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import StopReason
@@ -71,7 +71,7 @@ def _carry_out(draft: Draft, ruling: rulings.Ruling) -> None:
         case rulings.GiveUpOldService(approval):
             draft.attempt.approval, draft.attempt.approved_loss = approval, list(approval.possible_loss)
         case rulings.GiveUpRecoveredService(why):
-            attempt_lifecycle.forget_prior_network(draft, Opening.POSSIBLE)
+            attempt_lifecycle.discard_prior_network(draft)
             attempt_lifecycle.supersede_attempt(draft, why)
         case rulings.Exclude(candidate, why):
             attempt = draft.attempt
@@ -88,6 +88,8 @@ def _carry_out(draft: Draft, ruling: rulings.Ruling) -> None:
         case rulings.Abort(why, paused, opening):
             if opening is not None:
                 attempt_lifecycle.record_prior_network(draft, opening)
+            elif draft.attempt.winner is not None:
+                attempt_lifecycle.keep_recovered_ledgers(draft)
             attempt_lifecycle.abandon_attempt(draft, why)
             # The administrator has seen which nodes are alive. Forget the earlier signs of life, so that a deleted or
             # out-of-service Kubernetes node counts as proof of termination again.

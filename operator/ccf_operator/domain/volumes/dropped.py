@@ -20,6 +20,11 @@ def kept_after_reuse(volume: VolumeRecord, service: str | None) -> list[int] | N
     return _merged(volume.kept_generations, None if is_continued else volume.lineage)
 
 
+def also_kept(volume: VolumeRecord, generations: Iterable[int]) -> list[int] | None:
+    """Return a volume's `kept_generations` with those of a service that an administrator has discarded."""
+    return _merged(volume.kept_generations, generations)
+
+
 def updated_kept_generations(context: ReadOnlyContext, volume: VolumeRecord) -> list[int] | None:
     """Return a volume's `kept_generations`, including those that only its PVC or `status.history` shows."""
     claim = context.claim(volume.name)

@@ -22,25 +22,6 @@ from unit.simulation.scenarios import has_winner, kill, opened, reconcile_until
 from unit.simulation.volume_steps import host_in, lose_host, run_for
 
 
-def test_trusted_disks_do_not_skip_a_host_that_is_briefly_not_ready():
-    history = opened(trusted=True)
-    history.settle()
-    survivor = history.cluster.pods[history.leader().pod]
-    history.write()
-    history.write()
-    committed = len(history.committed)
-    for host in [pod.machine for pod in history.processes() if pod is not survivor]:
-        history.cluster.power_off(host, unsynced=2)
-        history.cluster.power_on(host)
-    history.cluster.machines[survivor.machine].cut = True
-    survivor.process.mute = True
-    run_for(history, 90, 5, lambda: has_winner(history))
-    history.cluster.machines[survivor.machine].cut = False
-    survivor.process.mute = False
-    run_for(history, 200, 5, lambda: has_winner(history))
-    assert history.status.attempt.winner.tx_id.seqno == committed
-
-
 def test_trusted_disks_do_not_skip_the_only_volume_whose_host_kept_its_power():
     history = opened(trusted=True)
     history.settle()

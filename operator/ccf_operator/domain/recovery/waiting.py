@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import timedelta
 
-from ccf_operator.api.attempt_status import Attempt, AttemptPhase, Candidate, CandidateResult, CandidateStage
+from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, CandidateStage
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.recovery import approval
@@ -18,7 +18,6 @@ from ccf_operator.domain.recovery.fencing import is_machine_down
 from ccf_operator.domain.recovery.older_volumes import is_beaten, older_candidates
 from ccf_operator.domain.recovery.ranking import best_candidate, surpassed_candidates
 from ccf_operator.domain.recovery.results import Judgement
-from ccf_operator.domain.recovery.transitions import AttemptState
 
 GRACE = timedelta(seconds=5)
 """How long the remaining nodes may take once the attempt can continue without them."""
@@ -57,24 +56,6 @@ def is_awaiting_results(context: ReadOnlyContext) -> bool:
         return bool(waiting)
     surpassed = surpassed_candidates(attempt) if attempt.base_attempt is None else []
     return not is_grace_over(context) and any(candidate not in surpassed for candidate in waiting)
-
-
-def unfenced_volume_hold(context: ReadOnlyContext) -> AttemptState | None:
-    """Wait for a volume whose host may return, if only `trustMachineDisks` permits a choice without it."""
-    attempt, deadline = context.attempt, context.spec.recovery.start_deadline
-    in_use = {record.volume for record in context.status.current_nodes() if record.attempt is None}
-    unread = [
-        it.volume for it in attempt.candidates if it.result is CandidateResult.UNREACHABLE and it.volume in in_use
-    ]
-    if not unread or attempt.lossless_since is not None or approval.may_be_required(context):
-        return None
-    if context.now - (attempt.timeline.proven_at or context.now) >= deadline:
-        return None
-    message = (
-        f"Volume {unread[0]} may have writes that the others lost, so the recovery waits up to {deadline} for its node "
-        "to terminate. To continue without that volume, exclude it."
-    )
-    return AttemptState(AttemptPhase.RECOVERING, message=message)
 
 
 def other_candidates_suffice(context: ReadOnlyContext) -> bool:

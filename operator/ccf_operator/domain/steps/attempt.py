@@ -131,7 +131,7 @@ def _reconcile_candidates(draft: Draft, loss: QuorumLoss) -> None:
     attempt.timeline.recovered_at = attempt.timeline.recovered_at or draft.now
     if not loss.proven or draft.status.restore_drill is not None:  # A drill never has a winner.
         enter(attempt, AttemptState(AttemptPhase.RECOVERING, *doubt))
-    elif (hold := waiting.unfenced_volume_hold(draft) or hold_choice(draft)) is not None:
+    elif (hold := hold_choice(draft)) is not None:
         enter(attempt, hold)
     else:
         _make_choice(draft, loss)

@@ -18,13 +18,12 @@ from itertools import accumulate, islice
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ccf_operator.ccf.ledger.files import LedgerFile, chain
+from ccf_operator.ccf.ledger.files import LedgerFile, chain, ledger_files
 from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
 from ccf_operator.contract.layout import HISTORY, INCOMING, LEDGER, SNAPSHOTS
 from ccf_operator.contract.layout import generation as directory_name
 from ccf_operator.contract.stage_plan import HistoryPlan, StagePlan
 from ccf_operator.model.node_command import Command
-from ccf_operator.stage.comparison import compare_needed_files
 from ccf_operator.stage.durable_files import copy_file
 from ccf_operator.stage.generations import generation_numbers, read_manifest
 from ccf_operator.stage.history import (
@@ -33,16 +32,15 @@ from ccf_operator.stage.history import (
     find_starting_point,
     keep_files,
     last_contiguous_seqno,
-    ledger_directories,
     link_files,
     snapshot_directories,
     start_from,
 )
+from ccf_operator.stage.own_ledger import OwnLedger, find_own_ledger, intact_prefix, recovered_files
 from ccf_operator.stage.reading import Reading
-from ccf_operator.stage.surveying import KnownFiles, Say, survey_all_bytes, survey_and_checkpoint
+from ccf_operator.stage.surveying import Say, survey_and_checkpoint
 
 if TYPE_CHECKING:
-    from ccf_operator.ccf.ledger.survey import Survey
     from ccf_operator.stage.fetch_snapshot import SnapshotFetcher
 
 EVIDENCE = "evidence"
@@ -148,11 +146,13 @@ def lay_out_history(
     Return None if no snapshot is available. The joiner then replicates the whole ledger. Raises NoSnapshot or OSError.
     """
     least = history.least_snapshot or 0
-    ledger = _own_ledger(volume, history, say, reading)
-    own = _own_starting_point(volume, generation, history, ledger, say, reading)
+    ledger = find_own_ledger(volume, history, say, reading)
+    link_files(ledger.files, generation / HISTORY, copy_file)
+    link_files(_files_of_earlier_joiners(volume, generation, history, say, reading), generation / HISTORY, copy_file)
+    own = _own_starting_point(volume, history, ledger, say)
     _clean_up_earlier_joiners(volume, {directory_name(number) for number in history.lineage} | {generation.name})
-    if ledger is not None and (worth := _worth_fetching(history, ledger[0], own)) is not None:
-        fetched = _fetched(generation, history, *ledger, worth, say, reading)
+    if (worth := _worth_fetching(history, ledger, own)) is not None:
+        fetched = _fetched(generation, history, ledger, worth, say, reading)
         if fetched is not None:
             return fetched
     if own is None or own.snapshot.seqno < history.recent_snapshot:
@@ -182,7 +182,7 @@ def _fetcher(generation: Path, history: HistoryPlan, say: Say, reading: Reading)
     return SnapshotFetcher(history.snapshot_sources, generation / SNAPSHOTS, say, BRIEF, reading)
 
 
-def _worth_fetching(history: HistoryPlan, ledger: Lineage, own: StartingPoint | None) -> int | None:
+def _worth_fetching(history: HistoryPlan, ledger: OwnLedger, own: StartingPoint | None) -> int | None:
     """Return the minimum seqno of a snapshot that is worth downloading, or None if no download is worthwhile.
 
     `own` is the best snapshot on the volume. If it is missing or older than `history.recent_snapshot`, any recent
@@ -192,25 +192,24 @@ def _worth_fetching(history: HistoryPlan, ledger: Lineage, own: StartingPoint | 
     if own is None or own.snapshot.seqno < history.recent_snapshot:
         return max(history.least_snapshot or 0, history.recent_snapshot)
     cost = own.snapshot.path.stat().st_size
-    later = [file for file in chain(ledger.committed) if file.first > own.snapshot.seqno]
+    later = [file for file in chain(ledger.files) if file.first > own.snapshot.seqno]
     spared = accumulate(file.stat().st_size for file in later)
     return next((file.last for file, size in zip(later, spared, strict=True) if size > cost), None)
 
 
 def _fetched(
-    generation: Path, history: HistoryPlan, own: Lineage, found: Survey, least: int, say: Say, reading: Reading
+    generation: Path, history: HistoryPlan, own: OwnLedger, least: int, say: Say, reading: Reading
 ) -> int | None:
     """Download a snapshot at or after seqno `least` that the volume's own ledger verifies, and return its seqno.
 
-    `found` is the survey of that ledger, `own`. The files of `own` up to the snapshot become the generation's history.
-    Return None if no node has such a snapshot.
+    The files of `own` up to the snapshot become the generation's history. Return None if no node has such a snapshot.
     """
     from ccf_operator.ccf.ledger.snapshots import chunks_up_to
 
-    if not history.snapshot_sources:
+    if own.survey is None or not history.snapshot_sources:
         return None
-    snapshot = _fetcher(generation, history, say, reading).newest_proven(found, least - 1)
-    if snapshot is None or (chunks := chunks_up_to(own.committed, snapshot.seqno)) is None:
+    snapshot = _fetcher(generation, history, say, reading).newest_proven(own.survey, least - 1)
+    if snapshot is None or (chunks := chunks_up_to(own.files, snapshot.seqno)) is None:
         return None
     _lay_out(chunks, generation / HISTORY)
     return snapshot.seqno
@@ -226,80 +225,41 @@ def _lay_out(chunks: Sequence[LedgerFile], directory: Path) -> None:
     link_files((chunk for chunk in chunks if chunk.name not in present), directory, copy_file)
 
 
-def _own_starting_point(
-    volume: Path, generation: Path, history: HistoryPlan, own: tuple[Lineage, Survey] | None, say: Say, reading: Reading
-) -> StartingPoint | None:
-    """Link the usable ledger files on the volume into the history, and return the newest usable snapshot, if any."""
-    if own is not None:
-        link_files(own[0].committed, generation / HISTORY, copy_file)
-    elif history.service is None:
-        link_files(files_of_earlier_service(volume, history, say, reading), generation / HISTORY, copy_file)
-    follows = _files_of_earlier_joiners(volume, generation, last_contiguous_seqno(generation / HISTORY), say, reading)
-    link_files(follows, generation / HISTORY, copy_file)
-    if own is None:
+def _own_starting_point(volume: Path, history: HistoryPlan, own: OwnLedger, say: Say) -> StartingPoint | None:
+    """Return the newest usable snapshot on the volume, if any."""
+    if own.survey is None:
         return None
-    lineage, found = own
-    return find_starting_point(
-        snapshot_directories(volume, history.lineage), lineage, found, history.least_snapshot or 0, say
-    )
-
-
-def _own_ledger(volume: Path, history: HistoryPlan, say: Say, reading: Reading) -> tuple[Lineage, Survey] | None:
-    """Return the ledger on the volume and its survey, or None if a joiner cannot reuse that ledger.
-
-    The ledger must be intact and belong to the service that `history.service` names. It must also end no later than
-    `history.until`, if that is set. A recovery that accepted data loss can drop committed entries, so a longer ledger
-    may hold entries that the target service does not have.
-    """
-    directories = ledger_directories(volume, history.lineage)
-    if history.service is None or not directories or not all(directory.is_dir() for directory in directories):
-        return None
-    lineage = read_lineage(directories)
-    found = survey_and_checkpoint(volume, lineage, say, reading)
-    known = KnownFiles(chain(lineage.committed), found.verified, range(found.verified.skipped))
-    if found.sound and compare_needed_files(known, lineage.committed_end, reading) is None:
-        return None
-    ends_in_time = found.last_signed is not None and (history.until is None or found.last_signed <= history.until)
-    return (lineage, found) if found.sound and found.service_key == history.service and ends_in_time else None
-
-
-def files_of_earlier_service(volume: Path, history: HistoryPlan, say: Say, reading: Reading) -> Sequence[LedgerFile]:
-    """Return the intact committed files of a volume that was not part of the last recovery, for reuse by a joiner.
-
-    The files hold the ledger of an earlier service, which is normally the start of the target service's ledger. They
-    may instead belong to a branch that the recovery did not choose. The caller finds out when it verifies them together
-    with the later files that it receives. Raises OSError.
-    """
-    directories = [path for path in ledger_directories(volume, history.lineage) if path.is_dir()]
-    files, until = chain(read_lineage(directories).committed), history.until
-    recovered = [file for file in files if until is None or (file.last or 0) <= until.seqno]
-    return _intact_prefix(volume, recovered, say, reading)
-
-
-def _intact_prefix(volume: Path, files: Sequence[LedgerFile], say: Say, reading: Reading) -> Sequence[LedgerFile]:
-    """Return the committed files from the first entry up to, but excluding, the first damaged file."""
-    signed = survey_all_bytes(volume, Lineage(tuple(files), ()), say, reading).last_signed if files else None
-    return [file for file in files if signed is not None and (file.last or 0) <= signed.seqno]
+    directories = snapshot_directories(volume, history.lineage)
+    return find_starting_point(directories, Lineage(tuple(own.files), ()), own.survey, history.least_snapshot or 0, say)
 
 
 def _files_of_earlier_joiners(
-    volume: Path, generation: Path, after: int, say: Say, reading: Reading
+    volume: Path, generation: Path, history: HistoryPlan, say: Say, reading: Reading
 ) -> Sequence[LedgerFile]:
-    """Return the files after seqno `after` that an earlier joiner received, so that they are not transferred again.
+    """Return the files that an earlier joiner received and this history lacks, so that they are not transferred again.
 
     The files come from the latest joiner that has any. Every byte is checked, because they may be the same damaged
     files that made the volume's own ledger unusable. The files received next show whether they belong to the target
     service's ledger.
     """
-    others = (volume / directory_name(number) / HISTORY for number in generation_numbers(volume))
-    laid_out = (path for path in others if path.parent != generation)
-    given = (path for history in laid_out for path in (history, history / INCOMING / HISTORY) if path.is_dir())
-    ends = ((path, end) for path in given if (end := last_contiguous_seqno(path)))
-    newest = next((path for path, end in islice(ends, _SEARCHED_HISTORIES) if end > after), None)
-    if newest is None:
-        return ()
-    whole = _intact_prefix(volume, chain(read_lineage([newest]).committed), say, reading)
-    return [file for file in whole if file.first > after]
+    after = last_contiguous_seqno(generation / HISTORY)
+    for files in islice(_earlier_histories(volume, generation, history), _SEARCHED_HISTORIES):
+        if (files[-1].last or 0) > after:
+            return [file for file in intact_prefix(volume, files, say, reading) if file.first > after]
+        files.clear()  # Two long lists need too much memory.
+    return ()
+
+
+def _earlier_histories(volume: Path, generation: Path, history: HistoryPlan) -> Iterator[list[LedgerFile]]:
+    """Yield the files of each other history that has any, newest first, without those that a recovery dropped."""
+    for number in generation_numbers(volume):
+        if directory_name(number) == generation.name:
+            continue
+        laid_out = volume / directory_name(number) / HISTORY
+        until = history.until if number <= max(history.lineage, default=-1) else None
+        for directory in (laid_out, laid_out / INCOMING / HISTORY):
+            if directory.is_dir() and (files := recovered_files(ledger_files(directory), until)):
+                yield files
 
 
 def _clean_up_earlier_joiners(volume: Path, needed: Set[str]) -> None:

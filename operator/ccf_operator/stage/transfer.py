@@ -96,9 +96,15 @@ def _offer(volume: Path, generation: int, request: HistoryRequest) -> _Offered:
                 # Include the backfill size, so that no node starts on a volume that is too small.
                 rest = sum(file.stat().st_size for file in chain(ledger.committed))
                 return _Offered([(SNAPSHOTS, str(snapshot.path))], rest)
-            later = [file for file in ledger.committed if (file.last or 0) > snapshot.seqno]
+            later = _lacked_after(snapshot.seqno, ledger.committed, request.after)
             return _Offered([(SNAPSHOTS, str(snapshot.path)), *missing_files(chunks, [*later, *ledger.tail])])
     return _Offered()
+
+
+def _lacked_after(snapshot: int, files: Sequence[LedgerFile], held: int) -> list[LedgerFile]:
+    """Return the files after a snapshot. Omit those up to the seqno `held` if the joiner's files end where one does."""
+    after = max(snapshot, held) if any(file.last == held for file in files) else snapshot
+    return [file for file in files if (file.last or 0) > after]
 
 
 def _is_readable(snapshot: Path) -> bool:

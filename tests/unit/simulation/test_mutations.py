@@ -55,6 +55,7 @@ from ccf_operator.model.txid import recovered_tx_id
 from ccf_operator.render import ccf_config, claim, pod
 from ccf_operator.stage import surveying
 from ccf_operator.stage.history import StartingPoint
+from ccf_operator.stage.reuse import Match, Reuse
 from unit.domain.given import pod as pod_view
 from unit.simulation import scenarios
 from unit.simulation.invariants import rules_checked
@@ -1418,6 +1419,20 @@ MUTATIONS = (
     ),
     Mutation(
         17,
+        "a joiner reuses committed files that an approved loss dropped",
+        "stage.reuse.judge_reuse",
+        lambda *, committed, **_others: Reuse(Match.PROVEN, committed.seqno),
+        UnitTest("stage.test_own_ledger", "test_files_beyond_the_winners_end_are_not_kept", {"directory": "ledger"}),
+    ),
+    Mutation(
+        17,
+        "a joiner trusts its files although a later view may have committed them",
+        "stage.reuse.judge_reuse",
+        lambda *, committed, until, **_others: Reuse(Match.PROVEN, min(committed.seqno, until.seqno)),
+        UnitTest("stage.test_own_ledger", "test_files_that_may_be_from_another_branch_are_not_used_without_a_sender"),
+    ),
+    Mutation(
+        17,
         "a node is given a snapshot without the files before it",
         "stage.history.link_files",
         lambda _files, _directory, _otherwise: None,
@@ -1799,7 +1814,7 @@ MUTATIONS = (
     Mutation(
         26,
         "a volume that has missed a recovery is sent the whole ledger",
-        "stage.joining.files_of_earlier_service",
+        "stage.own_ledger.intact_prefix",
         lambda *_: (),
         UnitTest("stage.test_joining", "test_a_volume_that_missed_a_recovery_does_not_hold_the_ledger_twice"),
     ),

@@ -91,11 +91,10 @@ def test_volume_with_a_ledger_and_a_snapshot_needs_no_sender(target: Path) -> No
     "history",
     [
         {**OWN_LEDGER, "service": "ab" * 32},
-        {**OWN_LEDGER, "until": "2.182"},
         {**OWN_LEDGER, "until": "1.999"},
         {**OWN_LEDGER, "lineage": [0], "leastSnapshot": 168},
     ],
-    ids=["of another service", "it goes on after the end", "of a later view", "too old a snapshot"],
+    ids=["of another service", "of a later view", "too old a snapshot"],
 )
 def test_local_ledger_that_does_not_match_the_plan_is_not_used(target: Path, history: dict[str, Any]) -> None:
     with_snapshots(target)

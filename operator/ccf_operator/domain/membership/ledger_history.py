@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Set
 from datetime import timedelta
 
-from ccf_operator.api.attempt_status import Attempt
+from ccf_operator.api.attempt_status import Attempt, Deferral
 from ccf_operator.api.node_status import Command, LedgerHistory, NodeRecord, StopReason
 from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.spec import CCFNetworkSpec
@@ -37,6 +37,8 @@ from ccf_operator.model.txid import TxID, recovered_tx_id
 
 UNHEARD = timedelta(minutes=1)
 """How long the operator assumes that a joiner that has not responded yet will copy the whole ledger."""
+
+_LACKS_ONLY_SECOND_COPY = (Deferral.AWAITING_SECOND_COPY, Deferral.NO_SECOND_COPY)
 
 
 def is_ledger_short(context: ReadOnlyContext, target: NodeRecord) -> bool:
@@ -84,9 +86,11 @@ def _awaits_comparison(attempt: Attempt | None, volume: VolumeRecord) -> bool:
     """Return whether this volume's candidate has not confirmed that its previously verified files are unchanged.
 
     A joiner must not rely on such files. An approval can choose the winner before that comparison has finished.
+    A candidate that lacked only a second copy is an exception, because the winner has every file that a joiner reuses.
     """
     candidates = attempt.candidates if attempt is not None else ()
-    return any(one.volume == volume.name and one.awaits_comparison for one in candidates)
+    waiting = (one for one in candidates if one.volume == volume.name and one.awaits_comparison)
+    return any(one.compares_first or one.deferral not in _LACKS_ONLY_SECOND_COPY for one in waiting)
 
 
 def _recovered_from(service: ServiceStatus) -> TxID | None:

@@ -5,6 +5,7 @@ from typing import Any
 
 import pytest
 
+from ccf_operator.api.attempt_status import Deferral
 from ccf_operator.api.node_status import Backfill, LedgerHistory, StopReason
 from ccf_operator.api.service_status import HighWaterMark, LedgerVersions
 from ccf_operator.api.status import JoinFailures
@@ -183,12 +184,22 @@ def test_ledger_known_to_be_damaged_is_not_reused(generation: int, damage: str |
     assert found.lineage == lineage
 
 
-@pytest.mark.parametrize(("compared_at", "whose"), [(START, OLD), (None, None)])
+@pytest.mark.parametrize(
+    ("fields", "whose"),
+    [
+        ({"compared_at": START}, OLD),
+        ({}, None),
+        ({"deferral": Deferral.DISABLED}, None),
+        ({"deferral": Deferral.AWAITING_SECOND_COPY}, OLD),
+        ({"deferral": Deferral.NO_SECOND_COPY}, OLD),
+        ({"deferral": Deferral.NO_SECOND_COPY, "compares_first": True}, None),
+    ],
+)
 def test_ledger_with_an_unfinished_comparison_is_reused_only_as_far_as_verified(
-    compared_at: object, whose: str | None
+    fields: dict[str, Any], whose: str | None
 ) -> None:
     uncompared = survey("2.20").model_copy(update={"uncompared_bytes": 1000})
-    loser = candidate("b", survey=uncompared, compared_at=compared_at)
+    loser = candidate("b", survey=uncompared, **fields)
     ctx = context(status(LEADER, attempt=attempt(loser)), answers=primary_answers(200), spec=SMALL)
     found = history_for_joiner(ctx, volume("v-b", (2, 3)), LEADER, ctx.spec)
     assert found is not None

@@ -100,6 +100,8 @@ class Generation:
     """How many of the entries are certain to be on the disk. The others may be only in a page cache."""
     is_synchronous: bool = False
     """Whether every write really reaches the disk before it returns, whatever the operator has recorded."""
+    committed: int = 0
+    """The seqno at which its committed files end. Only the model of a managed cluster sets it."""
 
     def sync(self) -> None:
         self.synced = len(self.entries)

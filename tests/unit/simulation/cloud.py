@@ -9,16 +9,25 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import cache
 
+from ccf_operator.api.node_status import Command
 from ccf_operator.api.volume_status import VolumeRecord
-from ccf_operator.domain.observation import ContainerView
+from ccf_operator.contract.scrub_report import dump_report, parse_report
+from ccf_operator.domain.effects import ScrubVolume
+from ccf_operator.domain.observation import ContainerView, ReadProgress
 from ccf_operator.model import labels
-from unit.simulation.ccf_model import digest
-from unit.simulation.deferred_history import ScrubbedHistory, ScrubbedKubernetes
-from unit.simulation.kubernetes_model import STORAGE_CLASSES
+from ccf_operator.model.names import scrubber
+from unit.simulation.ccf_model import Generation, Log, digest
+from unit.simulation.cloud_invariants import VoteTimer, check_other_copies_exist, check_surplus_claims
+from unit.simulation.deferred_history import SNAPSHOT, ScrubbedHistory, ScrubbedKubernetes
+from unit.simulation.kubernetes_model import STORAGE_CLASSES, Violation
+from unit.simulation.ledger_files import count_kept_files, count_present_files
 from unit.simulation.scenarios import has_winner, names
 from unit.simulation.zones import ZonedHistory, ZonedKubernetes
 
 _KILLED_BY_REBOOT = 255
+_REPLICATED = 3
+"""How many of the newest committed entries a joiner gets from CCF, because they follow the last snapshot."""
+_LONGEST_COPY = timedelta(minutes=2)
 
 
 @dataclass
@@ -27,6 +36,15 @@ class Attachment:
     ready_at: datetime
     detached_at: datetime | None = None
     """When the disk becomes free, unless a pod on the same host needs it before then."""
+
+
+@dataclass
+class Transfer:
+    """The ledger files that a joiner starts from, and when it has received those that it lacks."""
+
+    files: Log
+    missing: int
+    done_at: datetime
 
 
 class CloudKubernetes(ZonedKubernetes):
@@ -41,6 +59,10 @@ class CloudKubernetes(ZonedKubernetes):
     attach_time = timedelta(seconds=15)
     read_time = timedelta(0)
     """How long a helper pod reads its volume."""
+    copy_time = timedelta(0)
+    """How long a joiner takes to receive one ledger file."""
+    loses_caches = True
+    """Whether a power cut loses unsynced writes. With `trustMachineDisks`, an administrator states that it does not."""
 
     def __init__(self, ccf, zones, key=labels.ZONE):
         super().__init__(ccf, zones, key)
@@ -50,6 +72,12 @@ class CloudKubernetes(ZonedKubernetes):
         """How often a disk was attached to another host than its last."""
         self.removed: set[str] = set()
         """The hosts whose VMs were deleted. They never return."""
+        self.unattachable: set[str] = set()
+        """The PVCs whose disks the cloud fails to attach."""
+        self.candidate_delays: dict[str, timedelta] = {}
+        """How long after their creation the candidates on each PVC start."""
+        self.transfers: dict[str, Transfer] = {}
+        """The transfers of all joiners, by pod UID."""
         self._helper_hosts: dict[str, str] = {}
         self._helper_starts: dict[str, datetime] = {}
         self._now = None
@@ -68,10 +96,16 @@ class CloudKubernetes(ZonedKubernetes):
         # Random events select among the first hosts.
         self.machines = dict(sorted(self.machines.items(), key=lambda item: item[0] in self.removed))
 
+    def power_off(self, name, *, unsynced=0):
+        super().power_off(name, unsynced=unsynced if self.loses_caches else 0)
+
     def power_on(self, name, **options):
         if name in self.removed or self.machines[name].on:
             return
         super().power_on(name, **options)
+        for pod in self.copying_pods():
+            if pod.machine == name:
+                pod.stage_code = _KILLED_BY_REBOOT
         for scanner in self.scanners.values():
             if self._is_reading(scanner) and self._helper_hosts[scanner.uid] == name:
                 scanner.found = "a part of the progress log"
@@ -121,6 +155,9 @@ class CloudKubernetes(ZonedKubernetes):
 
     def tick(self, now):
         self._now = now
+        for pod in self.pods_and_orphans():
+            if pod.process is not None:
+                pod.process.disk.committed = pod.process.commit
         for name, scanner in list(self.scanners.items()):
             host = self.machines.get(self._helper_hosts.get(scanner.uid))
             if host is not None and host.forgets_pods:
@@ -144,7 +181,7 @@ class CloudKubernetes(ZonedKubernetes):
 
     def _attach(self, volume, host):
         """Begin to attach a disk if it is free, and return whether the host can mount it."""
-        if volume in self.claims and volume not in self.attachments:
+        if volume in self.claims and volume not in self.attachments and volume not in self.unattachable:
             self.attachments[volume] = Attachment(host, self._now + self.attach_time)
             self.moves += self.claims[volume].machine != host
             self.claims[volume].machine = host
@@ -166,10 +203,60 @@ class CloudKubernetes(ZonedKubernetes):
         times = (attachment.detached_at or attachment.ready_at for attachment in self.attachments.values())
         return min(((time - self._now).total_seconds() for time in times if time > self._now), default=0)
 
+    # Ledger files
+
+    def _start_containers(self, pod):
+        claim = self.claims.get(pod.volume)
+        can_write = claim is not None and not (claim.hangs or claim.full or claim.is_read_only)
+        runs_stage = not (pod.deleting or pod.stuck or pod.follows_staging_pod) and pod.record.name in self.config_maps
+        if can_write and runs_stage and self._now < self._staged_at(pod, claim):
+            return
+        super()._start_containers(pod)
+        if pod.stage_code == 0 and pod.uid in self.transfers:
+            claim.histories[pod.record.generation] = self.transfers[pod.uid].files
+
+    def _staged_at(self, pod, claim):
+        if pod.record.command is Command.RECOVER:
+            return (
+                pod.created_at + self.candidate_delays[pod.volume] if pod.volume in self.candidate_delays else self._now
+            )
+        target = self.ccf.processes.get(pod.record.join_target)
+        if pod.record.history is None or pod.record.history.backfill or target is None:
+            return self._now
+        if pod.uid not in self.transfers:
+            self.transfers[pod.uid] = self._begin_transfer(pod, claim, target)
+        return self.transfers[pod.uid].done_at
+
+    def _begin_transfer(self, pod, claim, target):
+        wanted = target.log[: target.commit][:-_REPLICATED]
+        kept = 0
+        if self._is_intact(claim):
+            kept = count_kept_files(claim, pod.record.history, target.log)
+            if kept < (present := count_present_files(claim, wanted)):
+                raise Violation(f"{pod.name} copies files that {pod.volume} has: it keeps {kept} of {present}")
+        missing = len(wanted[kept:])
+        return Transfer(wanted, missing, self._now + min(missing * self.copy_time, _LONGEST_COPY))
+
+    def _is_intact(self, claim):
+        return claim.damage is None and not claim.looks_empty
+
+    def copying_pods(self):
+        return [pod for pod in self.pods.values() if self._is_copying(pod)]
+
+    def _is_copying(self, pod):
+        return pod.uid in self.transfers and not _has_started(pod)
+
+    def copy_progress(self):
+        """Return what the `stage` containers report while they receive files."""
+        reachable = (pod for pod in self.copying_pods() if self.machines[pod.machine].works)
+        return {pod.name: ReadProgress(0, self.transfers[pod.uid].missing, awaits_history=True) for pod in reachable}
+
     # Observations
 
     def _view(self, pod):
         view = super()._view(pod)
+        if self._is_copying(pod):
+            return replace(view, stage=ContainerView(running=True))
         return view if _has_started(pod) or self._is_mounted(pod) else replace(view, ip=None)
 
     def pod_views(self):
@@ -197,14 +284,72 @@ class LongLedgerKubernetes(CloudKubernetes, ScrubbedKubernetes):
     """Ledgers take time to read and have snapshots, so that their comparison can be deferred."""
 
     read_time = timedelta(seconds=4)
+    copy_time = timedelta(seconds=5)
 
     def __init__(self, ccf, zones):
         super().__init__(ccf, zones)
         self.has_long_ledgers = True
 
+    def _is_intact(self, claim):
+        return super()._is_intact(claim) and claim.name not in self.corrupted
+
 
 class CloudHistory(ZonedHistory, ScrubbedHistory):
-    """A network with an operator member, whose backfill pods run."""
+    """A network with an operator member, whose backfill pods run and whose scrubbers remove generations."""
+
+    def __init__(self, *arguments, **pods):
+        super().__init__(*arguments, **pods)
+        self.vote_timer = VoteTimer()
+        self.counts = Counter()
+        """How often each thing happened, which shows what a search has covered."""
+
+    def observe(self, between=lambda: None):
+        progress = self.cluster.copy_progress()
+        return replace(super().observe(between), read=progress)
+
+    def _do(self, plan, observation, stop_after):
+        self.vote_timer.check(self)
+        check_surplus_claims(self)
+        self.counts["reconcile"] += 1
+        if self.status.surplus_claims is not None:
+            self.counts["surplus PVC"] += 1
+        if self.vote_timer.is_running:
+            self.counts["majority before a copy ends" if observation.read else "majority before the vote"] += 1
+        return super()._do(plan, observation, stop_after)
+
+    def settle(self, passes=80):
+        """Also wait for a vote that is due. The caller may skip minutes next, which would hide a delay."""
+        super().settle(passes)
+        for _ in range(passes):
+            if not self.vote_timer.is_running:
+                return
+            self.reconcile()
+
+    def carry_out(self, effect, status):
+        super().carry_out(effect, status)
+        if isinstance(effect, ScrubVolume) and (pod := self.cluster.scanners.get(scrubber(effect.node))):
+            pod.removes = effect.remove
+
+    def pass_time(self, seconds):
+        super().pass_time(seconds)
+        for pod in self.cluster.scanners.values():
+            report = parse_report(pod.found or "") if pod.removes else None
+            if report is not None and report.damage is None and pod.volume in self.cluster.claims:
+                self._remove_generations(self.cluster.claims[pod.volume], pod.removes)
+                pod.found = dump_report(replace(report, removed=pod.removes))
+
+    def _remove_generations(self, claim, numbers):
+        present = claim.generations.keys() & numbers
+        check_other_copies_exist(self, (claim.generations[number] for number in present), "a removed generation")
+        for number in present:
+            claim.generations[number] = Generation(0)
+            claim.histories.pop(number, None)
+            self.counts["removed generation"] += 1
+
+    def heal(self):
+        super().heal()
+        self.cluster.unattachable.clear()
+        self.cluster.candidate_delays.clear()
 
 
 def _has_started(pod):
@@ -213,20 +358,28 @@ def _has_started(pod):
 
 
 @cache
-def _production_network(zones, model):
+def _production_network(zones, model, trusts_disks):
     history = CloudHistory(3, zones, hostSpread="Required")
-    storage = type(history.spec.storage)(durability="Synchronous")
-    history.spec = history.spec.model_copy(update={"storage": storage, "recovery": type(history.spec.recovery)()})
+    if not trusts_disks:
+        storage = type(history.spec.storage)(durability="Synchronous")
+        history.spec = history.spec.model_copy(update={"storage": storage, "recovery": type(history.spec.recovery)()})
     history.cluster = model(history.ccf, zones)
+    if history.cluster.has_long_ledgers:
+        snapshots = history.spec.snapshots.model_copy(update={"tx_count": SNAPSHOT})
+        history.spec = history.spec.model_copy(update={"snapshots": snapshots})
+    history.cluster.loses_caches = not trusts_disks
     history.cluster.settings = history.spec.pods
     history.run_to_completion()
     assert history.is_healthy(), history.status.message
     return history
 
 
-def production_network(zones="abca", model=CloudKubernetes):
-    """Return an open network of three nodes with synchronous writes. `zones` has the zone of each host."""
-    return copy.deepcopy(_production_network(zones, model))
+def production_network(zones="abca", model=CloudKubernetes, *, trusts_disks=False):
+    """Return an open network of three nodes. `zones` has the zone of each host.
+
+    It has either synchronous writes or `trustMachineDisks`.
+    """
+    return copy.deepcopy(_production_network(zones, model, trusts_disks))
 
 
 def try_to_drain(history, host, passes):

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
+
+from ccf_operator.api.reasons import Reason
 from unit.simulation.cloud import try_to_drain
 from unit.simulation.events import Event, apply_events
 from unit.simulation.kubernetes_model import Violation
@@ -81,6 +84,89 @@ def _delete_surplus(history, pick, how):
         history.delete_claims(name, retained=False)
 
 
+def _write_many(history, pick, how):
+    """Clients write so much that a joiner on a spare volume needs about a minute to catch up."""
+    for _ in range(12):
+        history.write()
+
+
+def _replace_nodes(history, pick, how):
+    """Request a rollout, which reuses the spare volumes and leaves others."""
+    history.roll_out(replace=[node.name for node in history.status.live_nodes()][: 1 + how % 3])
+
+
+def _strand_disk(history, pick, how):
+    """The VM of a node is replaced, but the cloud fails to attach its disk anywhere else."""
+    cluster = history.cluster
+    if pods := history.processes():
+        pod = pods[pick % len(pods)]
+        cluster.unattachable.add(pod.volume)
+        cluster.remove_host(pod.machine, unsynced=UNSYNCED)
+        cluster.add_host(cluster.zone(pod.machine))
+
+
+def _make_spare_read_only(history, pick, how):
+    """The file system of one of the newest spare volumes becomes read-only, and stays so."""
+    used = {node.volume for node in history.status.nodes}
+    spares = [it.name for it in history.status.volumes if it.name in history.cluster.claims.keys() - used]
+    if spares and history.is_healthy():
+        history.cluster.claims[spares[-1 - pick % min(2, len(spares))]].is_read_only = True
+
+
+def _hide_exit(history, pick, how):
+    """A node is preempted, and its kubelet never reports the termination."""
+    if pods := [pod for pod in history.processes() if pod.rejected is None]:
+        history.cluster.reject(pods[pick % len(pods)].name, "Preempting", runs_on=False, reports="never")
+
+
+def _outlive_quorum(history, pick, how):
+    """The primary signs writes after its backups have crashed, and the candidate on its volume starts late."""
+    leader = history.leader()
+    if leader is None or leader.pod not in history.cluster.pods:
+        return
+    for pod in history.processes():
+        if pod.process is not leader:
+            history.kill(pod.name)
+    history.append_uncommitted(leader.pod, 1 + pick % 3)
+    history.cluster.candidate_delays[history.cluster.pods[leader.pod].volume] = timedelta(seconds=15 + 5 * how)
+
+
+def _outlive_power_cut(history, pick, how):
+    """The backups also lose their page caches, even on trusted disks. The late candidate has every commit."""
+    backups = [pod for pod in history.processes() if not pod.process.leads]
+    for _ in range(UNSYNCED):
+        history.write()
+    _outlive_quorum(history, pick, how)
+    for pod in history.processes():
+        history.kill(pod.name)
+    for pod in backups:
+        pod.process.disk.lose_cache(UNSYNCED)
+        history.cluster.power_off(pod.machine)
+        history.cluster.power_on(pod.machine)
+
+
+def _approve_loss(history, pick, how):
+    """A majority with the last commits is lost, and an administrator approves that. A repair returns its disks."""
+    cluster = history.cluster
+    before = history.processes()
+    apply_events(history, [Event("destroy", pick)])
+    cluster.unattachable.update(pod.volume for pod in before if not pod.process.alive)
+    for step in range(20):
+        history.reconcile()
+        if history.status.reason == Reason.APPROVAL_REQUIRED:
+            history.make_requested_decision()
+            history.settle(4)
+            return
+        history.pass_time(10 * step)
+
+
+def repair(history, **options):
+    """Repair all faults, and provide the spare host that a rollout needs."""
+    while len(history.cluster.hosts()) <= history.spec.nodes:
+        history.cluster.add_host("b")
+    history.run_to_completion(**options)
+
+
 CLOUD = {
     "replace host": _replace_host,
     "reclaim host": _reclaim_host,
@@ -90,14 +176,28 @@ CLOUD = {
     "wait for disks": _wait,
     "delete surplus": _delete_surplus,
     "corrupt history": _corrupt_history,
+    "many writes": _write_many,
+    "replace nodes": _replace_nodes,
+    "stranded disk": _strand_disk,
+    "read-only spare": _make_spare_read_only,
+    "unreported exit": _hide_exit,
+    "late primary": _outlive_quorum,
+}
+"""The events that can happen at any time, and lose no data."""
+
+_HANDLERS = {
+    **CLOUD,
+    "late primary after power cut": _outlive_power_cut,
+    "approved loss": _approve_loss,
+    "repair": lambda history, pick, how: repair(history, rounds=8, decides=True),
 }
 
 
 def apply_cloud_events(history, sequence: list[Event]) -> None:
     """Apply events of this module and all others in order, and check the invariants after each."""
     for event in sequence:
-        if event.kind in CLOUD:
-            CLOUD[event.kind](history, event.pick, event.how)
+        if event.kind in _HANDLERS:
+            _HANDLERS[event.kind](history, event.pick, event.how)
             history.check()
         else:
             apply_events(history, [event])

@@ -208,6 +208,8 @@ class Claim:
     claimed: dict[int, str] = field(default_factory=dict)
     """Which node has claimed which generation."""
     staged: dict[int, Staged] = field(default_factory=dict)
+    histories: dict[int, Log] = field(default_factory=dict)
+    """The committed files that `stage` linked or received for the joiner of each generation."""
     lineages: dict[int, list[int]] = field(default_factory=dict)
     """The ancestors of each generation."""
     recoveries: dict[int, int] = field(default_factory=dict)
@@ -215,6 +217,8 @@ class Claim:
     annotations: dict[str, str] = field(default_factory=dict)
     full: bool = False
     """Whether the volume has no free space."""
+    is_read_only: bool = False
+    """Whether its file system is read-only after an error. `History.heal` does not repair that."""
     hangs: bool = False
     """Whether all I/O on the volume blocks, on any host."""
     damage: int | None = None
@@ -254,6 +258,8 @@ class Scanner:
     exit_code: int = 0
     looks_for: tuple[int, TxID] | None = None
     """The generation and the transaction of a write check."""
+    removes: tuple[int, ...] = ()
+    """The generations that a scrubber removes if the ledger is intact."""
 
 
 class Kubernetes:
@@ -646,6 +652,10 @@ class Kubernetes:
             raise Violation(f"{pod.name} is to write generation {generation} of {pod.volume}, which is taken")
         if self.forgetful and max(claim.claimed, default=-1) > generation:
             self._refuse(pod, claim, generation)
+            return
+        if claim.is_read_only:
+            error = "OSError: [Errno 30] Read-only file system"
+            pod.stage_code, pod.stage_message = 1, json.dumps({"version": 1, "outcome": "Failed", "error": error})
             return
         if claim.full:
             pod.stage_code, pod.stage_message = (

@@ -217,9 +217,8 @@ class CloudKubernetes(ZonedKubernetes):
 
     def _staged_at(self, pod, claim):
         if pod.record.command is Command.RECOVER:
-            return (
-                pod.created_at + self.candidate_delays[pod.volume] if pod.volume in self.candidate_delays else self._now
-            )
+            delay = self.candidate_delays.get(pod.volume)
+            return self._now if delay is None else pod.created_at + delay
         target = self.ccf.processes.get(pod.record.join_target)
         if pod.record.history is None or pod.record.history.backfill or target is None:
             return self._now

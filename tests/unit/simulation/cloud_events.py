@@ -91,7 +91,7 @@ def _write_many(history, pick, how):
 
 
 def _replace_nodes(history, pick, how):
-    """Request a rollout, which reuses the spare volumes and leaves others."""
+    """Request new nodes. They reuse the spare volumes, and the volumes that they replace become surplus."""
     history.roll_out(replace=[node.name for node in history.status.live_nodes()][: 1 + how % 3])
 
 

@@ -51,7 +51,7 @@ def _around(random, disasters, faults):
 def _after_approved_loss(random):
     """The disks with the dropped transactions return. Nodes reuse them, leave them, and remove old generations."""
     events = _random_events(random, 1, ["approved loss"])
-    for kinds in (["replace nodes"], ["day"], ["replace nodes", "replace host", "crash"]):
+    for kinds in (["replace nodes", "new image"], ["day"], ["replace nodes", "replace host", "crash"]):
         events += [Event("repair"), *_random_events(random, 1, kinds)]
     faults = _random_events(random, random.randrange(3), CLOUD, EVENT_HANDLERS)
     return _scatter(random, faults, events)

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from ccf_operator.api.node_status import LedgerHistory
 from ccf_operator.stage import reuse
-from unit.simulation.ccf_model import Log, last_tx_id, read_lineage, service_of
+from unit.simulation.ccf_model import Log, has_opened, last_tx_id, read_lineage, service_of
 from unit.simulation.kubernetes_model import Claim, Violation
 
 
@@ -25,9 +25,13 @@ def _common_length(files: Log, ledger: Log) -> int:
 
 
 def count_present_files(claim: Claim, wanted: Log) -> int:
-    """Return how many of the wanted files the volume has in any generation, whatever the operator knows."""
+    """Return how many of the wanted files the volume has in any generation, whatever the operator knows.
+
+    What CCF wrote in a failed attempt does not count (rule 14).
+    """
     lineages = ([*ancestors, number] for number, ancestors in claim.lineages.items())
-    return max((_common_length(_committed_files(claim, lineage), wanted) for lineage in lineages), default=0)
+    written = (_committed_files(claim, lineage) for lineage in lineages if has_opened(_ledger(claim, lineage)))
+    return max((_common_length(files, wanted) for files in (*written, *claim.histories.values())), default=0)
 
 
 def count_kept_files(claim: Claim, plan: LedgerHistory, ledger: Log) -> int:

@@ -2,21 +2,32 @@
 
 from __future__ import annotations
 
+import copy
 import math
 import re
 from datetime import timedelta
+from functools import cache
 
 import pytest
 from hypothesis import given, note, settings
 from hypothesis import strategies as st
 
 from unit.simulation.cloud import (
+    LongLedgerKubernetes,
     production_network,
     upgrade_node_pool,
 )
 from unit.simulation.cloud_events import DAY, apply_cloud_events
-from unit.simulation.cloud_search import KINDS, assert_reopens_unattended, old_network, script_of
-from unit.simulation.events import Event
+from unit.simulation.cloud_search import (
+    KINDS,
+    Setup,
+    assert_reopens_unattended,
+    loses_only_what_was_approved,
+    old_network,
+    recovers_unattended,
+    script_of,
+)
+from unit.simulation.events import Event, event_sequence
 from unit.simulation.search import SEARCH
 
 
@@ -27,6 +38,37 @@ def test_old_network_after_random_events(check, seed):
     script = script_of(check, seed)
     note(script)
     check(old_network(script.setup), script.events)
+
+
+def test_members_are_asked_while_a_joiner_on_a_spare_volume_still_copies():
+    history = production_network("abca", LongLedgerKubernetes)
+    history.cluster.attach_time = timedelta(0)
+    recovers_unattended(history, event_sequence(("replace host", 0, 7), "many writes", ("zone failure", 1, 1)))
+    assert [pod.record.generation for pod in history.cluster.copying_pods()] == [1]
+
+
+def test_joiner_on_the_volume_of_a_late_primary_copies_nothing():
+    history = production_network("abc", LongLedgerKubernetes)
+    volume = history.cluster.pods[history.leader().pod].volume
+    recovers_unattended(history, event_sequence("many writes", ("late primary", 0, 3)))
+    (joiner,) = (pod for pod in history.processes() if pod.volume == volume)
+    assert history.cluster.transfers[joiner.uid].missing == 0
+
+
+@cache
+def _with_dropped_transactions():
+    """Return a network whose nodes have reused the only volumes with transactions that a recovery dropped."""
+    history = old_network(Setup(retention="KeepLineages"))
+    history.cluster.attach_time = history.cluster.detach_time = timedelta(0)
+    apply_cloud_events(history, event_sequence("approved loss", "repair", ("replace nodes", 0, 2), "repair"))
+    assert history.committed_at.keys() - history.leader().log
+    history.statuses.clear()
+    return history
+
+
+@pytest.mark.parametrize("event", ["day", "replace nodes"])
+def test_dropped_transactions_outlive_the_reuse_of_their_volumes(event):
+    loses_only_what_was_approved(copy.deepcopy(_with_dropped_transactions()), [Event(event, how=2)])
 
 
 def _status_size(history):

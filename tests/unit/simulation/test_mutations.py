@@ -132,6 +132,14 @@ def _active_site(name: str, **parameters: object) -> UnitTest:
     return UnitTest("simulation.test_active_site", name, parameters)
 
 
+def _cloud(name: str, **parameters: object) -> UnitTest:
+    return UnitTest("simulation.test_cloud_histories", name, parameters)
+
+
+def _tail_spoils_the_files(*, committed: Any, last: Any, until: Any, **_services: Any) -> Reuse:
+    return Reuse(Match.PROVEN, committed.seqno if until is None or last <= until else 0)
+
+
 def _standing(name: str) -> UnitTest:
     return UnitTest("simulation.test_standing_approval", name)
 
@@ -1190,6 +1198,13 @@ MUTATIONS = (
     ),
     Mutation(
         11,
+        "the vote waits for a spare volume to catch up",
+        "domain.recovery.awaited_joiners.is_majority_enough",
+        lambda _context: False,
+        _cloud("test_members_are_asked_while_a_joiner_on_a_spare_volume_still_copies"),
+    ),
+    Mutation(
+        11,
         "a joiner reuses a generation",
         "domain.nodes.new_records.new_node",
         _same_generation,
@@ -1310,6 +1325,13 @@ MUTATIONS = (
     ),
     Mutation(
         16,
+        "the only copy of dropped transactions becomes surplus",
+        "domain.volumes.dropped.updated_kept_generations",
+        lambda *_: None,
+        _cloud("test_dropped_transactions_outlive_the_reuse_of_their_volumes", event="replace nodes"),
+    ),
+    Mutation(
+        16,
         "PVCs are deleted with the network",
         "render.claim.claim",
         _owned,
@@ -1342,6 +1364,13 @@ MUTATIONS = (
         "domain.cluster.claims.why_not_accepted",
         lambda *_: None,
         scenarios.pvc_is_replaced_by_an_unrelated_pvc,
+    ),
+    Mutation(
+        17,
+        "an uncommitted tail makes a joiner copy its whole ledger",
+        "stage.reuse.judge_reuse",
+        _tail_spoils_the_files,
+        _cloud("test_joiner_on_the_volume_of_a_late_primary_copies_nothing"),
     ),
     Mutation(
         17,
@@ -1523,6 +1552,13 @@ MUTATIONS = (
             "domain.membership.test_ledger_history",
             "test_joiner_requires_a_snapshot_at_least_as_recent_as_the_startup_snapshot_of_its_target",
         ),
+    ),
+    Mutation(
+        21,
+        "the only copy of dropped transactions is removed",
+        "domain.volumes.dropped.updated_kept_generations",
+        lambda *_: None,
+        _cloud("test_dropped_transactions_outlive_the_reuse_of_their_volumes", event="day"),
     ),
     Mutation(
         21,

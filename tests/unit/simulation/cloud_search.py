@@ -13,6 +13,7 @@ from random import Random
 from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.spec import Retention
 from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
+from ccf_operator.domain.volumes.scrub_reasons import MIN_INTERVAL
 from unit.simulation.cloud import (
     CloudKubernetes,
     LongLedgerKubernetes,
@@ -119,6 +120,8 @@ def recovers_when_repaired(history, sequence):
     apply_cloud_events(history, sequence)
     committed = dict(history.committed)
     repair(history, decides=True)
+    history.settle()
+    history.pass_time(MIN_INTERVAL.total_seconds())  # A postponed scrub must not start while the network should idle.
     assert_healthy_without_loss(history)
     assert not uncompared_volumes(history.status)
     assert committed.items() <= history.committed.items()

@@ -25,7 +25,7 @@ from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_chan
 from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners, safe_start_of_joiners
 from ccf_operator.domain.membership.backfill import backfill_source, receiving_pod, source_in_turn
-from ccf_operator.domain.observation import PodView
+from ccf_operator.domain.observation import PodView, annotation_on
 from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.quorum.service import is_pending
 from ccf_operator.domain.quorum.unheard_by_primary import is_lost
@@ -69,7 +69,7 @@ def history_for_joiner(
         # The primary should already have a snapshot that is at least this recent.
         recent_snapshot=max(safe_start, answers.state.last_signed_seqno - 2 * context.spec.snapshots.tx_count),
         required=required > 0,
-        lineage=[] if is_damaged else list(volume.lineage),
+        lineage=[] if is_damaged else list(volume.lineage or _annotated_lineage(context, volume)),
         service=service if own and not is_damaged and not _awaits_comparison(context.status.attempt, volume) else None,
         until=recovered.tx_id if recovered is not None else None if own else _recovered_from(context.status.service),
         joins=recovered.public_key if recovered is not None else context.status.service.public_key,
@@ -91,6 +91,13 @@ def _awaits_comparison(attempt: Attempt | None, volume: VolumeRecord) -> bool:
     candidates = attempt.candidates if attempt is not None else ()
     waiting = (one for one in candidates if one.volume == volume.name and one.awaits_comparison)
     return any(one.compares_first or one.deferral not in _LACKS_ONLY_SECOND_COPY for one in waiting)
+
+
+def _annotated_lineage(context: ReadOnlyContext, volume: VolumeRecord) -> list[int]:
+    """Return the lineage that the PVC records. A rebuilt status has none for the spare of an earlier service."""
+    claim = context.claim(volume.name)
+    annotation = annotation_on(claim) if claim is not None else None
+    return annotation.lineage if annotation is not None else []
 
 
 def _recovered_from(service: ServiceStatus) -> TxID | None:

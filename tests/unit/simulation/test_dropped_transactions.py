@@ -152,3 +152,18 @@ def forget_kept_generations(history):
         annotation = read_annotation(claim.annotations[labels.VOLUME_ANNOTATION])
         volume.kept_generations = annotation.kept_generations = None
         history.cluster.annotate_claim(claim.name, claim.uid, write_annotation(annotation), labels.VOLUME_ANNOTATION)
+
+
+def test_unread_volume_is_not_redundant_if_the_recovery_had_to_trust_the_disks():
+    history = opened(trusted=True)
+    *rebooted, unread = history.processes()
+    history.cluster.power_off(unread.machine)
+    for pod in rebooted:
+        history.cluster.power_off(pod.machine)
+        history.cluster.power_on(pod.machine)
+    run_for(history, 600, 20, lambda: is_awaiting_members(history))
+    history.accept()
+    history.submit_shares()
+    reconcile_until(history, lambda: history.status.attempt is None)
+    assert history.status.service.approved_loss is None
+    assert history.status.volume(unread.volume).continued_by is None

@@ -12,7 +12,7 @@ import pytest
 
 from unit.simulation.cloud import LongLedgerKubernetes, production_network, replace_host
 from unit.simulation.scenarios import is_awaiting_members, kill
-from unit.simulation.volume_steps import host_in, lose_host
+from unit.simulation.volume_steps import host_in, lose_host, run_for
 
 LIMIT = 30
 
@@ -60,6 +60,9 @@ def test_disk_that_was_skipped_because_it_does_not_attach_is_not_awaited_again(a
     cluster.remove_host(lost)
     kill(history)
     assert seconds_until_members_are_asked(history) < LIMIT
+    history.accept()
+    history.submit_shares()
+    assert run_for(history, 600, 10, lambda: history.status.ready_nodes == "3/3") < 360
 
 
 @pytest.mark.parametrize("writes", [0, 3], ids=["control: idle", "a client writes"])

@@ -333,9 +333,10 @@ def render(network: Network, current_plan: RecoveryPlan, now: datetime) -> Rende
         lines = [marked("✗", shorten(line), "bad") for line in current_plan.possible_loss]
         parts.append(titled("Possible data loss", *lines))
     elif attempt is not None and _is_loss_assessed(attempt):
-        parts.append(
-            titled("Possible data loss", Text.assemble(("✓ ", "good"), "No committed transaction is missing."))
-        )
+        relies_on_trust = network.spec.recovery.trust_machine_disks and attempt.lossless_since is None
+        unless = ", unless a disk lost writes (trustMachineDisks)" if relies_on_trust else ""
+        verdict = Text.assemble(("✓ ", "good"), f"No committed transaction is missing{unless}.")
+        parts.append(titled("Possible data loss", verdict))
     if current_plan.why:
         parts.append(titled("Why", *(marked("-", with_flags_in_text(shorten(line))) for line in current_plan.why)))
     if current_plan.choices:

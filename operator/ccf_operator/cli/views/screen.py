@@ -27,6 +27,7 @@ from ccf_operator.domain.presentation.durability_summary import DURABILITY_PROBL
 from ccf_operator.domain.presentation.platform_summary import PlatformReason
 from ccf_operator.domain.presentation.reasons import Runbook, runbook_of
 from ccf_operator.domain.presentation.restore_summary import describe_volumes
+from ccf_operator.domain.volumes.dropped import kept_after_reuse
 from ccf_operator.model import names
 from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.plurals import counted
@@ -279,9 +280,14 @@ def _volumes(network: Network) -> RenderableType:
     notes = [part for name, note in noted for part in labelled_paragraphs(f"{name}:", note or "", "warn")]
     if hidden:
         notes.append(Text(f"Older volumes without a node, not shown: {len(hidden)}."))
-    if kept := [volume.name for volume in status.volumes if volume.kept_generations]:
-        notes.append(Text(f"These volumes may hold transactions that a recovery dropped: {', '.join(kept)}."))
-    return titled("Volumes", rows, *notes, *_deletable_claims(status))
+    return titled("Volumes", rows, *notes, *_dropped_transactions(status), *_deletable_claims(status))
+
+
+def _dropped_transactions(status: NetworkStatus) -> Iterator[Text]:
+    found = {volume.name: kept_after_reuse(volume, status.service.public_key) for volume in status.volumes}
+    places = [f"{name} (gen-{', gen-'.join(map(str, numbers))})" for name, numbers in found.items() if numbers]
+    if places:
+        yield Text(f"These volumes may hold transactions that a recovery dropped: {', '.join(places)}.")
 
 
 def _deletable_claims(status: NetworkStatus) -> Iterator[Text | Commands]:

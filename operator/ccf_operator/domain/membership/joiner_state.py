@@ -275,12 +275,19 @@ def _judge_unstarted(context: ReadOnlyContext, record: NodeRecord) -> tuple[Join
 
 def _has_move_failed(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Return whether a volume still has a writer, or had to move and was not scheduled or attached in time."""
-    if record.move_deadline is None or record.ended is not None or may_have_started(record, context.pod(record)):
+    is_moving = record.move_deadline is not None or _was_left_behind(context.status, record)
+    if not is_moving or record.ended is not None or may_have_started(record, context.pod(record)):
         return found_active_writer(record)
-    if record.state is PodState.UNSCHEDULED:
+    if record.state is PodState.UNSCHEDULED and record.move_deadline is not None:
         return context.now > record.move_deadline or _misses_free_host(context, record)
     limit = min(REATTACH_WAIT, context.spec.recovery.start_deadline)
     return record.state is PodState.ATTACHING and context.now - (record.state_since or context.now) > limit
+
+
+def _was_left_behind(status: NetworkStatus, record: NodeRecord) -> bool:
+    """Return whether a recovery opened without this joiner. A skipped candidate may have begun to move its volume."""
+    opened_at = status.service.opened_at
+    return status.attempt is None and record.generation > 0 and opened_at is not None and record.planned_at < opened_at
 
 
 def _misses_free_host(context: ReadOnlyContext, record: NodeRecord) -> bool:

@@ -105,6 +105,14 @@ def test_unnamed_cluster_that_returns_during_its_takeover_reads_the_archive_agai
     assert replay(_script("east has a spare volume", *rebuilt, "original returns", layout=Layout.UNNAMED))
 
 
+def test_members_learn_of_a_service_that_an_earlier_attempt_discarded() -> None:
+    steps = ("crash nodes", 1, 4), "run", ("members", WEST, 0), ("lose site", WEST, 5), "repair", ("advice", WEST, 5)
+    sites = start_of(script := _script("east follows", *steps))
+    apply_events(sites, script.events)
+    assert sites.counts["reason MayHaveOpened"]
+    assert sites.sites[WEST].status.service.approved_loss is not None
+
+
 def _fence_any_epoch(head, order, change, now):
     if isinstance(change, Claim) and change.fenced_epoch is not None:
         change = Claim(fenced_epoch=head.ownership.epoch)

@@ -17,9 +17,10 @@ See `two_services.py`.
 
 from __future__ import annotations
 
-from ccf_operator.api.attempt_status import Approval, Attempt, AttemptPhase, Candidate, CandidateResult
+from ccf_operator.api.attempt_status import Approval, Attempt, AttemptPhase, AttemptResult, Candidate, CandidateResult
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.spec import Recovery, RecoveryMode, StandingApproval
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.backup_text import describe_backups
 from ccf_operator.domain.cluster.newer_formats import newer_formats
 from ccf_operator.domain.context import ReadOnlyContext
@@ -110,6 +111,16 @@ def failover_approval(context: ReadOnlyContext, best: Candidate, assessment: Los
         tx_id=best.tx_id,
         possible_loss=list(context.attempt.possible_loss),
     )
+
+
+def approval_of_discarded_service(status: NetworkStatus) -> Approval | None:
+    """Return the approval with which an earlier attempt of this recovery discarded a service that may have opened."""
+    for past in status.history:
+        if past.result is not AttemptResult.SUPERSEDED:
+            return None
+        if past.winner_volume is None and past.approval is not None and past.approval.possible_loss:
+            return past.approval
+    return None
 
 
 def _judge_standing(

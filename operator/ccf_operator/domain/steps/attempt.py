@@ -27,6 +27,7 @@ from ccf_operator.domain.quorum.service import (
 )
 from ccf_operator.domain.quorum.survivors import is_fencing_on_time
 from ccf_operator.domain.recovery import waiting
+from ccf_operator.domain.recovery.approval import approval_of_discarded_service
 from ccf_operator.domain.recovery.awaited_joiners import are_joiners_settled
 from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss
 from ccf_operator.domain.recovery.data_loss.sentences import describe_assessment
@@ -214,6 +215,10 @@ def _record_winner(draft: Draft, winner: Winner) -> None:
     for candidate, result in waiting.unfinished_results(attempt):
         record_result(draft, candidate, result)
     attempt.winner, attempt.approved_loss = winner, list(attempt.possible_loss)
+    if not attempt.approved_loss and (earlier := approval_of_discarded_service(draft.status)) is not None:
+        # This ledger is complete, but the members must still learn of that loss.
+        attempt.approval = earlier.model_copy(update={"volume": winner.volume, "tx_id": winner.tx_id})
+        attempt.approved_loss = list(earlier.possible_loss)
     enter(attempt, AttemptState(AttemptPhase.JOINING))
     attempt.timeline.chosen_at = draft.now
     repeat_archive_claim(draft)

@@ -60,6 +60,7 @@ def test_disk_that_was_skipped_because_it_does_not_attach_is_not_awaited_again(a
     cluster.remove_host(lost)
     kill(history)
     assert seconds_until_members_are_asked(history) < LIMIT
+    run_for(history, 5, 1)  # The operator member proposes the opening.
     history.accept()
     history.submit_shares()
     assert run_for(history, 600, 10, lambda: history.status.ready_nodes == "3/3") < 360

@@ -6097,6 +6097,9 @@ spec:
                       handedOver:
                         description: Internal.
                         type: integer
+                      failedOver:
+                        description: Internal.
+                        type: string
                       stoppedCopy:
                         description: Internal.
                         type: string

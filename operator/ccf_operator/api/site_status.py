@@ -74,6 +74,7 @@ class ArchiveMemory(StatusModel):
     others: list[OpenLocation] = Field(default_factory=list, description="Other locations that are not closed yet.")
     is_unnamed: bool | None = Field(default=None, description="Whether the network has no site, and needs no claim.")
     handed_over: int | None = Field(default=None, description="Recovery count of the last service that it handed over.")
+    failed_over: str | None = Field(default=None, description="Service that it last took over without a handover.")
     stopped_copy: str | None = Field(default=None, description="UID of this network, if it gave way as a mere copy.")
     original: Original | None = Field(default=None, description="The network that this one replaced without a claim.")
 

@@ -113,6 +113,14 @@ def test_members_learn_of_a_service_that_an_earlier_attempt_discarded() -> None:
     assert sites.sites[WEST].status.service.approved_loss is not None
 
 
+def test_members_learn_of_a_failover_whose_status_was_lost() -> None:
+    steps = ("run", WEST, 7), ("failover", EAST, 5), ("run", WEST, 5), ("restore status", EAST, 1)
+    sites = start_of(script := _script("east is switching over", *steps))
+    apply_events(sites, script.events)
+    sites.finish()
+    assert "A failover was recovering this ledger." in str(sites.sites[EAST].status.history)
+
+
 def _fence_any_epoch(head, order, change, now):
     if isinstance(change, Claim) and change.fenced_epoch is not None:
         change = Claim(fenced_epoch=head.ownership.epoch)

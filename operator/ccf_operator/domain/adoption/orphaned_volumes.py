@@ -32,6 +32,7 @@ from ccf_operator.domain.cluster.claims import claim_scanners
 from ccf_operator.domain.cluster.newer_formats import newer_format
 from ccf_operator.domain.cluster.pod_release import claim_held_by
 from ccf_operator.domain.cluster.used_numbers import GAP, counters_above_all_seen
+from ccf_operator.domain.archive.memory import memory_on
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, ReleasePod
 from ccf_operator.domain.nodes.termination import has_run_on, prove_pod_termination
@@ -181,7 +182,8 @@ def adopt_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ado
     key = _select_service(annotated, decision)
     adoption = adoption_of(context, decision.name, key, claims, annotated)
     recoveries = max(it.recovery_count for it in annotated.values() if it.service_key == key)
-    adopted = adoption.adopted.model_copy(update={"possible_loss": _lost_later_services(context, key, recoveries)})
+    possible_loss = _lost_later_services(context, key, recoveries) + _loss_of_unfinished_failover(claims, key)
+    adopted = adoption.adopted.model_copy(update={"possible_loss": possible_loss})
     adopted.copied_from = _original_of(context, adoption)
     counters = adoption.counters.model_copy()
     if context.uid in adopted.network_uids:  # Only the status was lost, so tokens of earlier attempts may still exist.
@@ -307,6 +309,13 @@ def _lost_later_services(context: ReadOnlyContext, key: str, recoveries: int) ->
         f"ConfigMap {names.identity_config_map(context.name)} shows that service {(identity.fingerprint or '')[:8]} "
         f"(recovered {counted(identity.recovery_count, 'time')}) was open, but none of these volumes has its ledger."
     ]
+
+
+def _loss_of_unfinished_failover(claims: Iterable[ClaimView], key: str) -> list[str]:
+    """Return a warning if a failover was about to recover this service. Its approval was lost with the status."""
+    if not any(memory.failed_over == key for memory in filter(None, map(memory_on, claims))):
+        return []
+    return ["A failover was recovering this ledger. Any later transactions of the archive's previous owner are lost."]
 
 
 def annotations_of(claims: Iterable[ClaimView]) -> dict[str, VolumeAnnotation]:

@@ -230,6 +230,8 @@ def _claimed(context: ReadOnlyContext, before: SiteStatus, report: ArchiveReport
 def _activated(context: ReadOnlyContext, before: SiteStatus) -> SiteStatus:
     assert before.promotion is not None
     site = before.model_copy(update={"active_site_recovering": None, "absence": None})
+    if not before.promotion.lossless:
+        site = _remembering(context, site, failed_over=context.status.service.public_key)
     return _remembering(context, site, active_site=None, owned_service=before.promotion.service)
 
 

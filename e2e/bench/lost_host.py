@@ -49,14 +49,24 @@ def measure(environment: Environment, runs: int) -> Iterator[str]:
         yield f"third host {host}: {delay:+.1f} s compared with an ordinary recovery (aim: at most +15)"
 
 
+def operator_hosts(network: Network) -> set[str]:
+    """Return the Kubernetes nodes that run the operator."""
+    return {pod["spec"].get("nodeName") for pod in network.kubectl.within(OPERATOR_NAMESPACE).list("pods")}
+
+
+def lose_host(network: Network, machine: str) -> None:
+    """Cut the power of a Kubernetes node, and wait until Kubernetes has noticed."""
+    network.setting.faults.power_off(machine)
+    network.kubectl.run("wait", f"node/{machine}", "--for=condition=Ready=Unknown", "--timeout=60s", timeout=90)
+
+
 def _recover(network: Network, host: Host) -> Marks:
-    operators = {pod["spec"].get("nodeName") for pod in network.kubectl.within(OPERATOR_NAMESPACE).list("pods")}
+    operators = operator_hosts(network)
     third, *others = sorted(network.trusted(), key=lambda node: network.machine_of(node) in operators)
     machine = network.machine_of(third)
     network.write(5)
     if host is not Host.UP:
-        network.setting.faults.power_off(machine)
-        network.kubectl.run("wait", f"node/{machine}", "--for=condition=Ready=Unknown", "--timeout=60s", timeout=90)
+        lose_host(network, machine)
     if host is Host.OUT_OF_SERVICE:
         network.setting.faults.put_out_of_service(network.kubectl, machine)
     with Recorder(network.kubectl) as recorder:

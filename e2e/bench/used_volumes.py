@@ -230,7 +230,9 @@ def _candidate(attempt: dict[str, Any], volume: str) -> dict[str, Any]:
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--size", type=parse_size, default="1GB", help="of the ledger, at least 300MB, so that it has snapshots")
+    parser.add_argument(
+        "--size", type=parse_size, default="1GB", help="of the ledger, at least 300MB, so that it has snapshots"
+    )
     parser.add_argument("--runs", type=int, choices=range(1, 10), default=3, help="recoveries of each kind")
     given = parser.parse_args()
     sys.exit(report(lambda environment: measure(environment, given.size, given.runs)))

@@ -333,7 +333,8 @@ def render(network: Network, current_plan: RecoveryPlan, now: datetime) -> Rende
         lines = [marked("✗", shorten(line), "bad") for line in current_plan.possible_loss]
         parts.append(titled("Possible data loss", *lines))
     elif attempt is not None and _is_loss_assessed(attempt):
-        relies_on_trust = network.spec.recovery.trust_machine_disks and attempt.lossless_since is None
+        is_trusted = (network.spec.get("recovery") or {}).get("trustMachineDisks")
+        relies_on_trust = is_trusted and attempt.lossless_since is None
         unless = ", unless a disk lost writes (trustMachineDisks)" if relies_on_trust else ""
         verdict = Text.assemble(("✓ ", "good"), f"No committed transaction is missing{unless}.")
         parts.append(titled("Possible data loss", verdict))

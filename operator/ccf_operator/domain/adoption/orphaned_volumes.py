@@ -27,12 +27,12 @@ from ccf_operator.domain.adoption.volume_scan import (
     scan_failure,
     scan_progress,
 )
+from ccf_operator.domain.archive.memory import memory_on
 from ccf_operator.domain.backup_text import describe_backup, describe_backups
 from ccf_operator.domain.cluster.claims import claim_scanners
 from ccf_operator.domain.cluster.newer_formats import newer_format
 from ccf_operator.domain.cluster.pod_release import claim_held_by
 from ccf_operator.domain.cluster.used_numbers import GAP, counters_above_all_seen
-from ccf_operator.domain.archive.memory import memory_on
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, ReleasePod
 from ccf_operator.domain.nodes.termination import has_run_on, prove_pod_termination

@@ -1,7 +1,7 @@
 """`python -m e2e.bench.used_volumes [--size 1GB] [--runs 3]`: compare recoveries of a used network and of new ones.
 
-The used network has a long ledger, and a rollout before each fault leaves it a spare volume. Every network has an
-operator member and a client that keeps writing. It needs the local test cluster, and disk space for five ledgers.
+The used network has a long ledger, and a rollout before each fault leaves it spare volumes. Every network has an
+operator member and a client that keeps writing. It needs the local test cluster, and disk space for six ledgers.
 """
 
 from __future__ import annotations

@@ -19,6 +19,7 @@ from ccf_operator.api.obstacle_status import ObstacleSource
 from ccf_operator.api.reasons import MemberReason
 from ccf_operator.api.rollout_status import Revision
 from ccf_operator.api.service_status import HighWaterMark
+from ccf_operator.api.site_status import ArchiveMemory
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.failure_log import refused_attestation
@@ -31,7 +32,7 @@ from ccf_operator.contract.volume_annotation import VolumeAnnotation, read_annot
 from ccf_operator.domain.effects import Effect, NodeRequest, PublishEvent
 from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.model.allowed_secrets import ALL_SECRETS, AllowedSecrets
-from ccf_operator.model.labels import HOSTNAME, READERS, ROLE, VOLUME, VOLUME_ANNOTATION, ZONE
+from ccf_operator.model.labels import ARCHIVE_ANNOTATION, HOSTNAME, READERS, ROLE, VOLUME, VOLUME_ANNOTATION, ZONE
 from ccf_operator.model.names import earlier_volume_scanner, volume_scanner
 from ccf_operator.model.txid import TxID
 
@@ -643,6 +644,19 @@ class Observation:
 
 _read_annotation = lru_cache(maxsize=64)(read_annotation)
 """This is cached because a reconcile reads the annotation of each PVC about six times."""
+
+
+def memory_on(claim: ClaimView) -> ArchiveMemory | None:
+    """Return what a PVC remembers of the archive. The result is shared, so do not change it."""
+    return _parse_memory(text) if (text := claim.annotations.get(ARCHIVE_ANNOTATION)) else None
+
+
+@lru_cache(maxsize=64)
+def _parse_memory(text: str) -> ArchiveMemory:
+    try:
+        return ArchiveMemory.model_validate_json(text)
+    except ValueError:  # Any text shows that the volume belongs to a site, whose recovery needs a claim.
+        return ArchiveMemory()
 
 
 def annotation_on(claim: ClaimView) -> VolumeAnnotation | None:

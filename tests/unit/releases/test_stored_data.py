@@ -17,7 +17,7 @@ from ccf_operator.cli.governance.offline_signing import load, read_signature
 from ccf_operator.contract.site_signals import Heartbeat, Standbys
 from ccf_operator.contract.volume_annotation import read_annotation, write_annotation
 from ccf_operator.controller.network_object import status_of, to_wire
-from ccf_operator.domain.archive.memory import memory_on
+from ccf_operator.domain.observation import memory_on
 from ccf_operator.domain.spec_digests import restore_digest, revision_digest, with_settings
 from ccf_operator.model.labels import ARCHIVE_ANNOTATION, VOLUME_ANNOTATION
 from ccf_operator.stage.scan import scan_volume

@@ -27,7 +27,6 @@ from ccf_operator.domain.adoption.volume_scan import (
     scan_failure,
     scan_progress,
 )
-from ccf_operator.domain.archive.memory import memory_on
 from ccf_operator.domain.backup_text import describe_backup, describe_backups
 from ccf_operator.domain.cluster.claims import claim_scanners
 from ccf_operator.domain.cluster.newer_formats import newer_format
@@ -36,7 +35,7 @@ from ccf_operator.domain.cluster.used_numbers import GAP, counters_above_all_see
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, ReleasePod
 from ccf_operator.domain.nodes.termination import has_run_on, prove_pod_termination
-from ccf_operator.domain.observation import ClaimView, DecisionView, annotation_on
+from ccf_operator.domain.observation import ClaimView, DecisionView, annotation_on, memory_on
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.spec_digests import restore_digest
 from ccf_operator.model import names

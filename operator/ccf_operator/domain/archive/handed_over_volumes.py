@@ -5,11 +5,11 @@ from __future__ import annotations
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.site_status import ArchiveMemory
 from ccf_operator.domain.archive.claim import proof_of_ownership
-from ccf_operator.domain.archive.memory import current_memory, memory_on
+from ccf_operator.domain.archive.memory import current_memory
 from ccf_operator.domain.archive.standby import working_reports
 from ccf_operator.domain.cluster.newer_formats import newer_annotation
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.observation import ClaimView, annotation_on
+from ccf_operator.domain.observation import ClaimView, annotation_on, memory_on
 from ccf_operator.domain.volumes.surplus import may_list_surplus
 
 

@@ -6,7 +6,6 @@ The status has a copy, because it is written before any PVC. The copy with the h
 from __future__ import annotations
 
 from collections.abc import Iterator
-from functools import lru_cache
 from typing import Any
 
 from ccf_operator.api.service_status import Verdict
@@ -15,22 +14,9 @@ from ccf_operator.contract.archive import ArchiveReport
 from ccf_operator.domain.cluster.newer_formats import newer_annotation
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import RememberArchive
-from ccf_operator.domain.observation import ClaimView
+from ccf_operator.domain.observation import ClaimView, memory_on
 from ccf_operator.model import names
 from ccf_operator.model.labels import ARCHIVE_ANNOTATION
-
-
-def memory_on(claim: ClaimView) -> ArchiveMemory | None:
-    """Return what a PVC remembers. The result is shared, so do not change it."""
-    return _parse(text) if (text := claim.annotations.get(ARCHIVE_ANNOTATION)) else None
-
-
-@lru_cache(maxsize=64)
-def _parse(text: str) -> ArchiveMemory:
-    try:
-        return ArchiveMemory.model_validate_json(text)
-    except ValueError:  # Any text shows that the volume belongs to a site, whose recovery needs a claim.
-        return ArchiveMemory()
 
 
 def _current_claims(context: ReadOnlyContext) -> list[ClaimView]:

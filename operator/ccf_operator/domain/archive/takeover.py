@@ -14,10 +14,10 @@ from ccf_operator.contract.volume_annotation import VolumeAnnotation
 from ccf_operator.domain.adoption.orphaned_volumes import annotations_of, orphaned_claims
 from ccf_operator.domain.adoption.volume_annotations import annotation_changes
 from ccf_operator.domain.adoption.volume_scan import is_scanned, scan_failure
-from ccf_operator.domain.archive.memory import memory_changes, memory_on
+from ccf_operator.domain.archive.memory import memory_changes
 from ccf_operator.domain.archive.standby import finished_volumes, followers, has_node_pods
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.observation import ClaimView, annotation_on
+from ccf_operator.domain.observation import ClaimView, annotation_on, memory_on
 from ccf_operator.model.labels import NETWORK_UID
 
 FOLLOWER_GRACE = timedelta(seconds=10)

@@ -37,7 +37,7 @@ GROUPS = {
     "Recover": {
         "recovery": LazyCommand("recovery:recovery", "Inspect and control disaster recovery."),
         "drill": LazyCommand("drill:drill", "Test a recovery without touching your network."),
-        "failover": LazyCommand("sites:failover", "Promote a standby after the active site is lost."),
+        "failover": LazyCommand("sites:failover", "Take the archive over from a lost cluster."),
         "switchover": LazyCommand("sites:switchover", "Move a healthy network to its standby without loss."),
         "timeline": LazyCommand("timeline:timeline", "Show how long each step of a recovery took."),
         "reopen": LazyCommand("reopen:reopen", "Vote for a recovered service and submit your share."),

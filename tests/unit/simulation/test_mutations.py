@@ -2189,8 +2189,8 @@ MUTATIONS = (
     Mutation(
         16,
         "the old PVCs of a failover are surplus",
-        "domain.archive.handed_over_volumes.is_handed_over",
-        lambda *_: True,
+        "domain.archive.handed_over_volumes.handed_over_volumes",
+        lambda context: {name for name in context.observation.claims if context.status.volume(name) is None},
         UnitTest("simulation.test_handed_over_volumes", "test_old_pvcs_of_a_failover_are_not_listed"),
     ),
     Mutation(

@@ -17,6 +17,7 @@ from unit.simulation.cloud import (
     time_until_winner,
     with_leftover_volumes,
 )
+from unit.simulation.cloud_invariants import check_surplus_claims
 from unit.simulation.scenarios import reconcile_until
 from unit.simulation.unattended_recovery import assert_reopens
 
@@ -150,7 +151,7 @@ def test_only_the_spares_that_are_kept_are_scrubbed():
 
 
 @pytest.mark.parametrize("with_loss", [False, True])
-def test_volumes_of_the_previous_service_are_surplus_only_after_a_recovery_without_loss(with_loss):
+def test_volumes_of_the_previous_service_are_surplus_only_if_the_winner_is_known_to_contain_them(with_loss):
     history = with_leftover_volumes(5)
     history.settle()
     assert surplus(history)
@@ -163,7 +164,9 @@ def test_volumes_of_the_previous_service_are_surplus_only_after_a_recovery_witho
     history.run_to_completion(decides=with_loss)
     assert history.is_healthy()
     assert bool(history.status.service.approved_loss) == with_loss
-    assert bool(surplus(history)) != with_loss
+    assert surplus(history)
+    assert not {node.volume for node in failing}.intersection(surplus(history))
+    check_surplus_claims(history)
     for volume in history.status.volumes:
         volume.continued_by = None  # Release 0.3.0 did not record this, and gave every volume a candidate.
         history.status.history[0].candidates.setdefault(volume.name, "Surpassed")

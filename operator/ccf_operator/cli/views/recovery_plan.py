@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from functools import partial
 
 from rich.console import Group, RenderableType
 from rich.text import Text
@@ -16,7 +17,7 @@ from ccf_operator.api.attempt_status import Attempt, AttemptPhase, Start
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.restore_status import OrphanedVolumes
 from ccf_operator.api.service_status import QuorumEvidence, QuorumStatus, Verdict
-from ccf_operator.api.site_status import SiteRole
+from ccf_operator.api.site_status import SiteRole, SiteStatus
 from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.cli.cluster.network import Network
@@ -56,13 +57,7 @@ class RecoveryPlan:
 def plan(network: Network) -> RecoveryPlan:
     """Return the plan for the network's current status."""
     status = network.status
-
-    def command(*words: str) -> str:
-        return plugin_command("recovery", *words, network.name)
-
-    def volume_command(action: str, volume: str) -> str:
-        return plugin_command("recovery", action, network.name, volume)
-
+    command = partial(_recovery_command, network)
     if status.outdated is not None:
         found = status.orphaned_volumes
         return RecoveryPlan(
@@ -72,14 +67,9 @@ def plan(network: Network) -> RecoveryPlan:
             (),
             _orphaned_volume_choices(found, command) if found is not None and found.token is not None else (),
         )
-    as_reported = f"{sentence(status.message)}\n{sentence(status.next_step)}".strip()
     is_only_unclaimed = status.is_unclaimed and status.attempt is None
     if (site := status.archive) is not None and (site.role is not SiteRole.ACTIVE or is_only_unclaimed):
-        failover = plugin_command("failover", network.name, "--fenced-site", site.active_site or "SITE")
-        keeps_serving = status.is_unclaimed and status.service.opened_at is not None
-        effect = "archives this ledger" if keeps_serving else "recovers the service here"
-        choices = ((failover, f"Only if that site is fenced: {effect}."),) if site.token else ()
-        return RecoveryPlan(as_reported, (), tuple(site.possible_loss or ()), choices)
+        return _site_plan(network, site)
     if status.paused is not None:
         reason = f" ({status.paused.reason})" if status.paused.reason else ""
         return RecoveryPlan(
@@ -89,32 +79,64 @@ def plan(network: Network) -> RecoveryPlan:
             ((command("resume"), "Allows a new attempt to start."),),
         )
     if status.orphaned_volumes is not None:
-        decidable = status.orphaned_volumes.token is not None
-        next_step = "" if decidable else f"\n{sentence(status.next_step)}"
-        restored = names.restored_volume(network.name, network.uid)
-        is_restored = any(volume.name == restored for volume in status.orphaned_volumes.volumes)
-        situation = (
-            "The operator has restored a backup and is waiting for your decision. Before you adopt it, make sure that "
-            "its service does not run anywhere else. To restore another backup instead, change spec.restore."
-            if is_restored
-            else "The operator found volumes from a previous network with this name. It does not start a new service, "
-            "because you may still need their ledgers."
-        )
-        restore = None if is_restored else network.spec.get("restore")
-        return RecoveryPlan(
-            f"{situation}{next_step}",
-            tuple(f"{volume.name}: {volume.shows}" for volume in status.orphaned_volumes.volumes),
-            (),
-            _orphaned_volume_choices(status.orphaned_volumes, command, restore) if decidable else (),
-        )
+        return _adoption_plan(network, status.orphaned_volumes)
     if status.start is not None:
         return _started(network, status.start, command("abort"))
     if status.attempt is None:
         return _without_attempt(network, command("start"))
-    attempt = status.attempt
+    return _attempt_plan(network, status.attempt)
+
+
+def _recovery_command(network: Network, *words: str) -> str:
+    return plugin_command("recovery", *words, network.name)
+
+
+def _volume_command(network: Network, action: str, volume: str) -> str:
+    return plugin_command("recovery", action, network.name, volume)
+
+
+def _as_reported(status: NetworkStatus) -> str:
+    return f"{sentence(status.message)}\n{sentence(status.next_step)}".strip()
+
+
+def _site_plan(network: Network, site: SiteStatus) -> RecoveryPlan:
+    status = network.status
+    failover = plugin_command("failover", network.name, "--fenced-site", site.active_site or "SITE")
+    keeps_serving = status.is_unclaimed and status.service.opened_at is not None
+    effect = "archives this ledger" if keeps_serving else "recovers the service here"
+    choices = ((failover, f"Only if that site is fenced: {effect}."),) if site.token else ()
+    return RecoveryPlan(_as_reported(status), (), tuple(site.possible_loss or ()), choices)
+
+
+def _adoption_plan(network: Network, found: OrphanedVolumes) -> RecoveryPlan:
+    status = network.status
+    command = partial(_recovery_command, network)
+    decidable = found.token is not None
+    next_step = "" if decidable else f"\n{sentence(status.next_step)}"
+    restored = names.restored_volume(network.name, network.uid)
+    is_restored = any(volume.name == restored for volume in found.volumes)
+    situation = (
+        "The operator has restored a backup and is waiting for your decision. Before you adopt it, make sure that "
+        "its service does not run anywhere else. To restore another backup instead, change spec.restore."
+        if is_restored
+        else "The operator found volumes from a previous network with this name. It does not start a new service, "
+        "because you may still need their ledgers."
+    )
+    restore = None if is_restored else network.spec.get("restore")
+    return RecoveryPlan(
+        f"{situation}{next_step}",
+        tuple(f"{volume.name}: {volume.shows}" for volume in found.volumes),
+        (),
+        _orphaned_volume_choices(found, command, restore) if decidable else (),
+    )
+
+
+def _attempt_plan(network: Network, attempt: Attempt) -> RecoveryPlan:
+    status = network.status
+    command = partial(_recovery_command, network)
     abort = (command("abort"), "Aborts the attempt and keeps the ledgers.")
     if attempt.reason in _ARCHIVE_REASONS:
-        return RecoveryPlan(as_reported, _reasons(status, attempt), tuple(attempt.possible_loss), (abort,))
+        return RecoveryPlan(_as_reported(status), _reasons(status, attempt), tuple(attempt.possible_loss), (abort,))
     if (
         attempt.reason is Reason.TWO_SERVICES
         and (kept_candidate := attempt.winner or best_candidate(attempt)) is not None
@@ -140,40 +162,10 @@ def plan(network: Network) -> RecoveryPlan:
         )
     pending = [candidate.volume for candidate in attempt.candidates if candidate.result is None]
     exclusions = [
-        (volume_command("exclude", volume), f"Excludes {volume} from this attempt.") for volume in pending[:1]
+        (_volume_command(network, "exclude", volume), f"Excludes {volume} from this attempt.") for volume in pending[:1]
     ]
     if attempt.phase is AttemptPhase.AWAITING_APPROVAL:
-        ranking = recovered_candidates(attempt.candidates)
-        best = next((c for c in ranking if c.volume == attempt.pinned), ranking[0] if ranking else None)
-        if best is None:
-            return RecoveryPlan(
-                "None of the available volumes can be recovered. Bring back a missing volume or Kubernetes node.",
-                _reasons(status, attempt),
-                tuple(attempt.possible_loss),
-                (abort,),
-            )
-        if attempt.reason is Reason.MAY_HAVE_OPENED:
-            return RecoveryPlan(
-                "The operator is waiting for your approval. The members may have opened the service that attempt "
-                f"{attempt.base_attempt} created, and the available ledgers do not show whether they did. If you "
-                "approve, the operator recovers the service that preceded it. Any transactions that the newer "
-                "service committed are lost.",
-                _reasons(status, attempt),
-                tuple(attempt.possible_loss),
-                ((command("approve"), "Accepts the loss of that service's transactions."), abort),
-            )
-        others = [
-            (volume_command("pin", c.volume), f"Recovers up to TxID {c.tx_id} instead.")
-            for c in ranking
-            if c is not best
-        ]
-        return RecoveryPlan(
-            f"The operator is waiting for your approval. If you approve, it recovers volume {best.volume} up to TxID "
-            f"{best.tx_id}. {_without_approval(network)} No data is lost while you wait.",
-            _reasons(status, attempt),
-            tuple(attempt.possible_loss),
-            ((command("approve"), f"Recovers up to TxID {best.tx_id}."), *others, abort),
-        )
+        return _approval_plan(network, attempt, abort)
     done = sum(c.result is not None for c in attempt.candidates)
     return RecoveryPlan(
         f"Candidates with a result: {done} of {len(attempt.candidates)}. When enough of them have finished or timed "
@@ -182,6 +174,42 @@ def plan(network: Network) -> RecoveryPlan:
         _reasons(status, attempt),
         tuple(attempt.possible_loss),
         (*exclusions, abort),
+    )
+
+
+def _approval_plan(network: Network, attempt: Attempt, abort: tuple[str, str]) -> RecoveryPlan:
+    status = network.status
+    command = partial(_recovery_command, network)
+    ranking = recovered_candidates(attempt.candidates)
+    best = next((c for c in ranking if c.volume == attempt.pinned), ranking[0] if ranking else None)
+    if best is None:
+        return RecoveryPlan(
+            "None of the available volumes can be recovered. Bring back a missing volume or Kubernetes node.",
+            _reasons(status, attempt),
+            tuple(attempt.possible_loss),
+            (abort,),
+        )
+    if attempt.reason is Reason.MAY_HAVE_OPENED:
+        return RecoveryPlan(
+            "The operator is waiting for your approval. The members may have opened the service that attempt "
+            f"{attempt.base_attempt} created, and the available ledgers do not show whether they did. If you "
+            "approve, the operator recovers the service that preceded it. Any transactions that the newer "
+            "service committed are lost.",
+            _reasons(status, attempt),
+            tuple(attempt.possible_loss),
+            ((command("approve"), "Accepts the loss of that service's transactions."), abort),
+        )
+    others = [
+        (_volume_command(network, "pin", c.volume), f"Recovers up to TxID {c.tx_id} instead.")
+        for c in ranking
+        if c is not best
+    ]
+    return RecoveryPlan(
+        f"The operator is waiting for your approval. If you approve, it recovers volume {best.volume} up to TxID "
+        f"{best.tx_id}. {_without_approval(network)} No data is lost while you wait.",
+        _reasons(status, attempt),
+        tuple(attempt.possible_loss),
+        ((command("approve"), f"Recovers up to TxID {best.tx_id}."), *others, abort),
     )
 
 

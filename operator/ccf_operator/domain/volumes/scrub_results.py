@@ -38,35 +38,48 @@ def new_ledger_checks(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, 
     The caller must store each check in the status before it takes the next, because a later check can build on an
     earlier one for the same volume.
     """
+    for volume, generation, pod in _scrubbed_volumes(context):
+        if volume is not None and (check := _check_from_scrubber(context, volume, generation, pod)) is not None:
+            yield volume, check
+    for record, at, damage in _damage_found_by_copiers(context):
+        if (volume := context.status.volume(record.volume)) is not None:
+            check = present_check(context.status, record) or LedgerCheck(at=at, generation=record.generation)
+            yield volume, check.model_copy(update={"damage": check.damage or damage})
+
+
+def _scrubbed_volumes(context: ReadOnlyContext) -> list[tuple[VolumeRecord | None, int, PodView]]:
+    """Return each scrubber pod with the volume and the generation that it reads."""
     with_node = [(context.status.volume(it.volume), it.generation, pod) for it, pod in _scrubbers(context)]
     pods = {pod.name: pod for pod in own_pods(context.observation, Kind.SPARE_SCRUBBER)}
     without_node = [
         (it, it.lineage[-1], pods[name]) for it in spare_volumes(context) if (name := spare_scrubber_name(it)) in pods
     ]
-    for volume, generation, pod in [*with_node, *without_node]:
-        if volume is None or pod.deleting or not (outcome := scrub_outcome(context, pod)).is_over:
-            continue
-        ended = outcome.exit
-        finished_at = ended.finished_at if ended is not None else None
-        skew = _clock_skew(finished_at, pod.created_at, context.now) if finished_at is not None else None
-        at = pod.created_at if skew is not None else finished_at or _assumed_end(pod, outcome)
-        if volume.check is not None and volume.check.at >= at:
-            continue
-        report = parse_report(ended.message) if ended is not None else None
-        if report is None and was_interrupted(context, pod, outcome):
-            known = check_of(volume, generation) or LedgerCheck(at=at, generation=generation)
-            check = known.model_copy(update={"at": at, "interruptions": (known.interruptions or 0) + 1})
-        else:
-            check = _updated_check(context, volume, generation, pod, report, at)
-        if kind_of(pod) is Kind.SPARE_SCRUBBER:
-            check = check.model_copy(update={"without_node": True})
-        if finished_at is not None and not outcome.is_interrupted:
-            check = check.model_copy(update={"clock_skew_seconds": skew})
-        yield volume, check
-    for record, at, damage in _damage_found_by_copiers(context):
-        if (volume := context.status.volume(record.volume)) is not None:
-            check = present_check(context.status, record) or LedgerCheck(at=at, generation=record.generation)
-            yield volume, check.model_copy(update={"damage": check.damage or damage})
+    return [*with_node, *without_node]
+
+
+def _check_from_scrubber(
+    context: ReadOnlyContext, volume: VolumeRecord, generation: int, pod: PodView
+) -> LedgerCheck | None:
+    """Return the check of a finished scrubber, unless the status already has it."""
+    if pod.deleting or not (outcome := scrub_outcome(context, pod)).is_over:
+        return None
+    ended = outcome.exit
+    finished_at = ended.finished_at if ended is not None else None
+    skew = _clock_skew(finished_at, pod.created_at, context.now) if finished_at is not None else None
+    at = pod.created_at if skew is not None else finished_at or _assumed_end(pod, outcome)
+    if volume.check is not None and volume.check.at >= at:
+        return None
+    report = parse_report(ended.message) if ended is not None else None
+    if report is None and was_interrupted(context, pod, outcome):
+        known = check_of(volume, generation) or LedgerCheck(at=at, generation=generation)
+        check = known.model_copy(update={"at": at, "interruptions": (known.interruptions or 0) + 1})
+    else:
+        check = _updated_check(context, volume, generation, pod, report, at)
+    if kind_of(pod) is Kind.SPARE_SCRUBBER:
+        check = check.model_copy(update={"without_node": True})
+    if finished_at is not None and not outcome.is_interrupted:
+        check = check.model_copy(update={"clock_skew_seconds": skew})
+    return check
 
 
 def was_interrupted(context: ReadOnlyContext, pod: PodView, outcome: Outcome) -> bool:

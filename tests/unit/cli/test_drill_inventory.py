@@ -17,7 +17,7 @@ from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed
 from ccf_operator.cli.commands import drill as command
 from ccf_operator.cli.drill.exercises import Exercises
 from ccf_operator.cli.drill.inventory import LABEL, Inventory, abandoned_drills, find_drills
-from ccf_operator.cli.drill.plan import Step
+from ccf_operator.cli.drill.step import Step
 from ccf_operator.cli.errors import Failure
 from ccf_operator.model import labels, names
 

@@ -2,11 +2,6 @@
 
 from __future__ import annotations
 
-import json
-from collections.abc import Sequence
-from contextlib import suppress
-from dataclasses import dataclass
-from pathlib import Path
 from typing import Annotated
 
 import typer
@@ -15,29 +10,25 @@ from rich.console import Console
 from ccf_operator.cli.arguments import completion_words
 from ccf_operator.cli.arguments.options import Connectivity, Output, on_cluster
 from ccf_operator.cli.cluster.connectivity import Route
-from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed
-from ccf_operator.cli.cluster.waiting import cancelled_by_termination
-from ccf_operator.cli.commands.report import collect_report, write_archive
-from ccf_operator.cli.display.cluster_flags import with_flags
+from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import message_console
-from ccf_operator.cli.display.redaction import redact_object
-from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.drill.consortium import new_consortium
 from ccf_operator.cli.drill.exercises import Exercises
 from ccf_operator.cli.drill.guards import check_cluster
-from ccf_operator.cli.drill.inventory import Inventory, abandoned_drills, another_drill, find_drills, new_name
+from ccf_operator.cli.drill.inventory import Inventory, another_drill, find_drills, new_name
+from ccf_operator.cli.drill.options import DrillOptions
 from ccf_operator.cli.drill.original import Original
-from ccf_operator.cli.drill.plan import Plan, Step, plan_copy, plan_twin
+from ccf_operator.cli.drill.plan import Plan, plan_copy, plan_twin
 from ccf_operator.cli.drill.reading import find_original
+from ccf_operator.cli.drill.run import Run
+from ccf_operator.cli.drill.step import Step
 from ccf_operator.cli.drill.twin import twin_spec
 from ccf_operator.cli.drill.view import print_list, show_result
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.confirmation import confirm
 from ccf_operator.cli.new_network.options import read_constitution
-from ccf_operator.cli.preflight.findings import Result
 from ccf_operator.cli.preflight.reads import current_namespace
-from ccf_operator.model.command_lines import plugin_command
 
 _TIMEOUT = 600
 _COPY_TIMEOUT = 6 * 3600
@@ -46,37 +37,6 @@ Name = Annotated[
     str | None,
     typer.Argument(metavar="NETWORK", help="Name of the CCFNetwork.", autocompletion=completion_words.networks),
 ]
-
-
-@dataclass(frozen=True)
-class DrillOptions:
-    """Holds the options that shape a drill."""
-
-    filename: Annotated[
-        list[Path] | None,
-        typer.Option(
-            "--filename",
-            "-f",
-            metavar="FILE",
-            help="Manifest of the network, its schedules and its archive. You can repeat this option.",
-        ),
-    ] = None
-    from_backup: Annotated[
-        bool, typer.Option("--from-backup", help="Recover the newest backup or archive instead of an empty twin.")
-    ] = False
-    skip_archive: Annotated[
-        bool, typer.Option("--skip-archive", help="With --from-backup, use a backup even if the archive is newer.")
-    ] = False
-    prefix: Annotated[
-        str | None,
-        typer.Option(metavar="PATH", help="Parent of the twin's backups. By default, they are next to your prefix."),
-    ] = None
-    with_secrets: Annotated[
-        bool, typer.Option("--with-secrets", help="Give the application its Secrets, if it cannot start without them.")
-    ] = False
-    priority_class: Annotated[
-        str | None, typer.Option(metavar="NAME", help="PriorityClass of the drill's pods. By default, they name none.")
-    ] = None
 
 
 @on_cluster
@@ -107,57 +67,25 @@ async def drill(
     _check_usage(name, options, clean_up=clean_up)
     out = message_console(output)
     seconds = seconds or (_COPY_TIMEOUT if options.from_backup else _TIMEOUT)
-    original = None if clean_up else await find_original(kubectl, name, options.filename)
-    kubectl = kubectl.within(original.namespace if original else await current_namespace(kubectl))
-    inventory, earlier = Inventory(kubectl, new_name(), seconds), await find_drills(kubectl)
-    plan, exercises = Plan([], []), None
-    if original is not None:
-        plan, exercises = await _plan(original, inventory, options, connectivity, out)
-    remaining: list[str] = []
-    report = None
-
-    async def delete(*drills: Inventory) -> str:
-        for found in drills:
-            unfinished = f"The objects of {found.name}. Run: {with_flags(plugin_command('drill', '--clean-up'))}"
-            remaining.append(unfinished)
-            remaining[-1:] = await found.delete_all()
-        return ""
-
-    async def delete_earlier() -> str:
-        return await delete(*await abandoned_drills(kubectl, earlier, seconds))
-
-    if earlier:
-        plan.steps.insert(0, Step("clean-up-earlier", f"Delete {', '.join(earlier)}, if abandoned", delete_earlier))
-    last = [Step("clean-up", "Delete the drill's objects", lambda: delete(inventory))] if exercises else []
-    if steps := plan.steps + last:
-        print_list(out, f"Plan of {inventory.name} in namespace {kubectl.namespace}", [step.title for step in steps])
+    if clean_up:
+        inventory = Inventory(kubectl.within(await current_namespace(kubectl)), new_name(), seconds)
+        plan = Plan([], [])
+    else:
+        original = await find_original(kubectl, name, options.filename)
+        inventory = Inventory(kubectl.within(original.namespace), new_name(), seconds)
+        plan = await _plan(original, inventory, options, connectivity, out)
+    run = Run(inventory, plan, await find_drills(inventory.kubectl))
+    if run.steps:
+        heading = f"Plan of {inventory.name} in namespace {inventory.kubectl.namespace}"
+        print_list(out, heading, [step.title for step in run.steps])
         print_list(out, "Not tested", plan.untested)
         confirm("Continue?", "You declined, so nothing was changed.", skip_prompt=yes)
     try:
-        with cancelled_by_termination(), inventory.heartbeat():
-            try:
-                for step in plan.steps:
-                    if not await step.run(out):
-                        report = exercises and await _write_report(exercises, steps)
-                        break
-            finally:
-                for step in last:
-                    await step.run(out)
+        await run.perform(out)
     finally:
-        result = {
-            "drill": inventory.name,
-            "network": original and original.name,
-            "namespace": kubectl.namespace,
-            "passed": all(step.result is Result.PASS for step in steps),
-            "steps": [step.document() for step in steps],
-            "recovered": exercises and exercises.recovered,
-            "untested": plan.untested,
-            "remaining": remaining,
-            "report": report,
-        }
-        show_result(out, result, output)
-    if failure := next((step.failure for step in steps if step.failure), None):
-        raise failure
+        show_result(out, run.document(), output)
+    if run.failure is not None:
+        raise run.failure
 
 
 def _check_usage(name: str | None, options: DrillOptions, *, clean_up: bool) -> None:
@@ -171,9 +99,7 @@ def _check_usage(name: str | None, options: DrillOptions, *, clean_up: bool) -> 
         raise Failure(Exit.USAGE, "--skip-archive requires --from-backup.", "Add --from-backup.")
 
 
-async def _plan(
-    original: Original, inventory: Inventory, options: DrillOptions, route: Route, out: Console
-) -> tuple[Plan, Exercises]:
+async def _plan(original: Original, inventory: Inventory, options: DrillOptions, route: Route, out: Console) -> Plan:
     kubectl = inventory.kubectl
     restore = original.newest_copy(skip_archive=options.skip_archive) if options.from_backup else None
     selecting = await kubectl.list("services,poddisruptionbudgets", "")
@@ -199,18 +125,5 @@ async def _plan(
     plan.steps.insert(0, Step("check", "Check the policies and quotas", check))
     if omitted:
         plan.untested.append(f"Settings that the drill omits to protect {original.name}: {', '.join(omitted)}.")
-    return plan, exercises
-
-
-async def _write_report(exercises: Exercises, steps: Sequence[Step]) -> str | None:
-    name = exercises.inventory.name
-    summary = {"steps": [step.document() for step in steps], "network": exercises.network()}
-    files, file = {"drill.json": json.dumps(redact_object(summary), indent=1)}, Path(f"{name}-report.tar.gz")
-    with suppress(Failure, KubectlFailed):  # The network may not exist.
-        files |= await collect_report(exercises.inventory.kubectl, name, exercises.route)
-    try:
-        write_archive(file, files)
-    except Failure as failure:
-        warn(failure.why)
-        return None
-    return str(file)
+    plan.original, plan.exercises = original.name, exercises
+    return plan

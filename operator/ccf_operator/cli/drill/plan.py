@@ -1,61 +1,21 @@
-"""Lists the steps of a drill, and runs and records each of them."""
+"""Lists the steps of a drill."""
 
 from __future__ import annotations
 
-import time
-from collections.abc import Awaitable, Callable
-from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 
-from rich.console import Console
-from rich.text import Text
-
 from ccf_operator.api.spec import RecoveryMode
-from ccf_operator.cli.cluster.kubectl import KubectlFailed, Object, cluster_failure
+from ccf_operator.cli.cluster.kubectl import Object
 from ccf_operator.cli.drill.exercises import Exercises
 from ccf_operator.cli.drill.original import Original, restore_source
+from ccf_operator.cli.drill.step import Step
 from ccf_operator.cli.drill.twin import address, own_location
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.preflight.findings import Result
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.model import labels
 
 _KEYS = "Each member can test its keys with 'kubectl ccf keys check'."
-
-
-@dataclass
-class Step:
-    """A step and its result. Scripts depend on `id`."""
-
-    id: str
-    title: str
-    perform: Callable[[], Awaitable[str]]
-    result: Result = Result.SKIPPED
-    seconds: float = 0.0
-    message: str = ""
-    failure: Failure | None = None
-
-    async def run(self, out: Console) -> bool:
-        """Perform the step, and return whether it passed."""
-        with suppress(OSError, SystemExit):  # A closed terminal or pipe must not prevent the cleanup.
-            out.print(Text(self.title, style="head"), soft_wrap=True)
-        began = time.monotonic()
-        self.message = "The step was interrupted."
-        try:
-            self.message = await self.perform()
-        except (Failure, KubectlFailed) as error:
-            self.failure = error if isinstance(error, Failure) else cluster_failure(error)
-            self.message = self.failure.why
-        finally:
-            self.seconds = round(time.monotonic() - began, 1)
-        self.result = Result.FAILURE if self.failure else Result.PASS
-        return self.failure is None
-
-    def document(self) -> Object:
-        """Return the result for JSON or YAML output."""
-        found = {"id": self.id, "title": self.title, "result": self.result.value, "seconds": self.seconds}
-        return found | {"message": self.message, "fix": self.failure and self.failure.fix}
 
 
 @dataclass
@@ -65,6 +25,8 @@ class Plan:
     steps: list[Step]
     untested: list[str]
     objects: list[Object] = field(default_factory=list)
+    original: str | None = None
+    exercises: Exercises | None = None
 
 
 def plan_twin(original: Original, exercises: Exercises, prefix: str | None) -> Plan:

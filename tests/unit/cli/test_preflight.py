@@ -125,7 +125,6 @@ def test_backup_pods_follow_the_destination():
         ("pod.scanner", "maximum cpu usage per Container is 1", {"unread_limit_ranges": FORBIDDEN}, SKIPPED),
         ("pod.scanner", "(InternalError): failed calling webhook", {}, FAILURE),
         ("pod.scanner", 'admission webhook "a" does not support dry run', {}, SKIPPED),
-        ("pod.scanner", 'admission webhook "a" denied the request: image x:1', {"assumed_image": "x:1"}, SKIPPED),
         ("pod.restorer", '(AlreadyExists): pods "a" already exists', {}, PASS),
         ("pod.joiner", 'serviceaccount "ccf" not found', {}, FAILURE),
         ("pod.joiner", 'serviceaccount "ccf" not found', {"unapplied": [("serviceaccount", "ccf")]}, SKIPPED),

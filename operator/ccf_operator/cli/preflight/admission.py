@@ -56,8 +56,6 @@ class DryRunContext:
 
     as_operator: bool = False
     """Whether the requests impersonate the operator's ServiceAccount."""
-    assumed_image: str | None = None
-    """The placeholder for the operator's image, if the real one is unknown."""
     unapplied: Collection[tuple[str, str]] = ()
     """The lowercase kind and the name of each object in the manifest."""
     unread_limit_ranges: Refused | None = None
@@ -83,8 +81,6 @@ def judge_dry_run(check: str, what: str, response: Object | Refused, context: Dr
         return Finding(check, Result.FAILURE, refused, fix)
     if "does not support dry run" in error:
         return Finding(check, Result.SKIPPED, refused, "Ask the webhook's owner to support dry runs.")
-    if context.assumed_image is not None and context.assumed_image in error:
-        return Finding(check, Result.SKIPPED, refused, "Name the operator's real image with --operator-image.")
     if (missing := _MISSING.search(error)) is not None:
         words = re.split(r'[\s"]+', missing.group())
         if any(kind == missing.lastgroup and name in words for kind, name in context.unapplied):

@@ -9,7 +9,6 @@ from datetime import datetime
 
 from pydantic import ValidationError
 
-from ccf_operator import __version__
 from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus
 from ccf_operator.api.backup_location import Destination
 from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec, CCFBackupScheduleStatus
@@ -73,7 +72,6 @@ _APPLIED = {
     "manifest.schedule": labels.SCHEDULE_KIND,
     "manifest.archive": labels.ARCHIVE_KIND,
 }
-_ASSUMED_IMAGE = f"ccf-operator:{__version__}"
 
 POLICY = "confidential.policy"
 
@@ -169,7 +167,7 @@ class Checklist:
     def _without_operator(self) -> list[Finding]:
         found = []
         if self.operator_image is None:
-            message = f"The operator's image is unknown, so the dry runs use {_ASSUMED_IMAGE} in its place."
+            message = "The operator's image is unknown, so the dry runs use spec.image in its place."
             found.append(Finding("operator.image", Result.SKIPPED, message, "Name the image with --operator-image."))
         if self.as_operator:
             message = "The operator's ServiceAccount is unknown, so the dry runs use your identity."
@@ -255,7 +253,8 @@ class Checklist:
         archive: Archive | Refused | None,
     ) -> tuple[list[Finding], dict[str, Object], dict[str, Object]]:
         """Return the findings, and by ID the rendered objects and those that admission returned."""
-        image = self.operator_image or (operator.image if operator is not None else _ASSUMED_IMAGE)
+        # A registry allow-list would refuse a made-up name, but it has to accept the network's own image.
+        image = self.operator_image or (operator.image if operator is not None else spec.image)
         user = operator.user if self.as_operator and operator is not None else None
         ranges = await self.cluster.items("limitranges", network.namespace)
         known_ranges = [] if isinstance(ranges, Refused) else ranges
@@ -264,7 +263,7 @@ class Checklist:
             rendered += archive_samples(spec, network, image, archive.spec.destination)
         wanted = [fit(one, spec, known_ranges) for one in rendered]
         responses = await asyncio.gather(*(self._try_create(one, user) for one in wanted))
-        context = DryRunContext(user is not None, image if image == _ASSUMED_IMAGE else None, self.manifest.names)
+        context = DryRunContext(user is not None, self.manifest.names)
         for_helpers = replace(context, unread_limit_ranges=ranges) if isinstance(ranges, Refused) else context
         results = list(zip(wanted, responses, strict=True))
         return (

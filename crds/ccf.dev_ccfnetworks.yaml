@@ -6222,6 +6222,10 @@ spec:
                         type: string
                       warning:
                         type: string
+                  serviceKey:
+                    type: string
+                  firstServiceKey:
+                    type: string
                   message:
                     type: string
                   state:

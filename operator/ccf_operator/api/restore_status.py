@@ -41,6 +41,10 @@ class RestoreDrillStatus(StatusModel):
         default=None, alias="txID", description="TxID up to which CCF recovered the public ledger."
     )
     backup: RestoredBackup | None = Field(default=None, description="The backup that was restored.")
+    service_key: str | None = Field(default=None, description="Key fingerprint of the service that wrote the backup.")
+    first_service_key: str | None = Field(
+        default=None, description="Key fingerprint of the service that started the backup's ledger."
+    )
     message: str = Field(default="", description="Human-readable cause of a failure.")
     state: Internal[str | None] = Field(
         default=None, description="The status fields that describe the copy, as JSON that earlier releases ignore."

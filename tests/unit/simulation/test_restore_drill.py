@@ -81,6 +81,7 @@ class Drill(History):
         if report.annotation is not None:
             report.annotation.high_water_mark = self.end
             report.annotation.final = True
+            report.annotation.first_service_key = original().status.service.first_key
         ended = replace(ended, message=dump_report(report), exit_code=int(report.annotation is None))
         pod = replace(pod, scanner=replace(pod.scanner, terminated=ended), spec_digest=restore_digest(self.spec))
         return replace(seen, pods={**seen.pods, pod.name: pod})
@@ -117,6 +118,11 @@ def test_drill_recovers_and_stops():
     assert not (drill.cluster.scanners)
     assert not (drill.status.obstacles)
     drill.check_is_settled()
+
+
+def test_finished_drill_names_the_service_of_its_backup():
+    result = Drill().finish()
+    assert result.service_key == result.first_service_key == original().status.service.public_key
 
 
 def test_drill_recovers_after_a_crash_at_any_effect():

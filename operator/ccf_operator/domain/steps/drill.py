@@ -46,4 +46,6 @@ def _adopt_copy(draft: Draft, drill: RestoreDrillStatus) -> None:
     claim = draft.observation.claims.get(names.restored_volume(draft.name, draft.uid))
     if claim is not None and report is not None and (ledger := report.annotation) is not None:
         drill.backup = ledger.backup
+        drill.service_key = ledger.service_key
+        drill.first_service_key = ledger.first_service_key
         write_adoption(draft, adoption_of(draft, draft.name, ledger.service_key or "", [claim], {claim.name: ledger}))

@@ -104,15 +104,18 @@ def test_both_drills_pass_next_to_a_busy_network_in_a_strict_namespace(network, 
     larger = QUOTA | {"pods": "24", "limits.cpu": "24", "limits.memory": "24Gi", "persistentvolumeclaims": "10"}
     bank.kubectl.apply(namespaced_object("ResourceQuota", "strict", {"hard": larger}))
 
-    twin = user.drill("bank")
+    twin = user.drill("bank", "--connectivity=forward")
     copy = user.drill("bank", "--from-backup")
 
     for result in (twin, copy):
-        measured("seconds", {step["id"]: step["seconds"] for step in result["steps"]})
+        measured("seconds", [(step["id"], step["seconds"]) for step in result["steps"]])
     passed = {step["id"] for step in twin["steps"] if step["result"] == "pass"}
-    assert passed >= {"replace", "lose-majority", "lose-all", "restore-backup", "restore-archive"}
+    assert passed >= {"check-original", "replace", "lose-majority", "lose-all", "restore-backup", "restore-archive"}
     assert sum(f"/bank-{twin['drill']}-" in item for item in twin["remaining"]) == 2
-    assert copy["recovered"]["backup"] == "archive/"
+    assert [tested["recovered"]["backup"] for tested in copy["copies"]] == ["archive/", "bank"]
+    assert "holds this service" not in str(copy["untested"])
+    measured("not tested", twin["untested"] + copy["untested"])
+    measured("remaining", twin["remaining"])
     assert tx_id(copy["recovered"]["txID"]) > tx_id(committed.tx_id)
     assert (bank.serving(), bank.status()["recoveries"]) == (nodes, 0)
     bank.kubectl.run("wait", "ccfarchive/bank", "--for=condition=Ready")

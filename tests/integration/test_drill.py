@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import json
+import re
 import tarfile
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -15,11 +17,17 @@ from ccf_operator.cli.drill import exercises
 from ccf_operator.cli.drill.inventory import Inventory, new_name
 from ccf_operator.cli.errors import Exit
 from ccf_operator.model import labels
+from integration.conftest import REPOSITORY
 from integration.manifests import minimal
 from integration.objects import until
 from simulator.join_client import Joiner
 
 ADMISSION = "/apis/admissionregistration.k8s.io/v1"
+HAS_TEAM = "object.metadata.?labels.team.hasValue()"
+OWN_REGISTRY = (
+    "(object.spec.containers + object.spec.?initContainers.orValue([])).all(c, c.image.startsWith('registry.'))"
+)
+WITH_SECRET = {"env": [{"name": "KEY", "valueFrom": {"secretKeyRef": {"name": "deleted", "key": "key"}}}]}
 QUICK = {"ledgerSignatures": {"delay": "100ms"}, "certificates": {"curveId": "Secp256R1"}}
 
 
@@ -45,21 +53,64 @@ def create(administrator):
 
 @pytest.fixture
 def run_drill(kubectl, namespace, create, tmp_path, monkeypatch, capsys):
-    """A function that runs a drill for a spec, asserts its exit code, and returns its result."""
+    """A function that runs a drill for a name or a spec, asserts its exit code, and returns its result."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(waiting, "POLL_SECONDS", 0.3)
     create("/apis/storage.k8s.io/v1/storageclasses", namespace, provisioner="example.com/disks")
 
-    async def run(expected, **spec):
+    async def run(expected, name=None, user=kubectl, **spec):
         file = tmp_path / "bank.json"
         file.write_text(json.dumps(minimal(storage={"storageClassName": namespace}, **QUICK, **spec)))
-        words = ["drill", f"--filename={file}", "--timeout=120", "--yes", "--output=json", "--connectivity=direct"]
-        code = await asyncio.to_thread(app.run, [*words, *kubectl.flags])
+        words = [name or f"--filename={file}", "--timeout=120", "--yes", "--output=json", "--connectivity=direct"]
+        code = await asyncio.to_thread(app.run, ["drill", *words, *user.flags])
         printed = capsys.readouterr()
         assert code == expected, printed.out + printed.err
         return json.JSONDecoder().raw_decode(printed.out, printed.out.index("{\n"))[0]
 
     return run
+
+
+@pytest.fixture
+def without_nodes(monkeypatch):
+    """Skip the steps that need nodes."""
+    for step in ("open", "replace_node", "lose"):
+        monkeypatch.setattr(exercises.Exercises, step, AsyncMock(return_value=""))
+
+
+@pytest.fixture
+def enforce(create, administrator, namespace):
+    """A function that requires a CEL expression of every new pod. It must refuse a bare joiner."""
+
+    async def require(expression, message):
+        rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}
+        here = {"matchLabels": {"kubernetes.io/metadata.name": namespace}}
+        constraints = {"resourceRules": [rule], "namespaceSelector": here}
+        policy = {"matchConstraints": constraints, "validations": [{"expression": expression, "message": message}]}
+        create(f"{ADMISSION}/validatingadmissionpolicies", namespace, spec=policy)
+        binding = {"policyName": namespace, "validationActions": ["Deny"]}
+        create(f"{ADMISSION}/validatingadmissionpolicybindings", namespace, spec=binding)
+        metadata = {"name": "joiner", "labels": {labels.COMMAND: "Join"}}
+        pod = {"metadata": metadata, "spec": {"containers": [{"name": "ccf", "image": "ccf"}]}}
+
+        async def is_enforced():
+            return message in administrator.post(f"/api/v1/namespaces/{namespace}/pods?dryRun=All", json=pod).text
+
+        await until("the policy is enforced", is_enforced)
+
+    return require
+
+
+@pytest.fixture
+async def job(kubectl, control_plane, tmp_path):
+    """kubectl for a ServiceAccount that has the Role of the manual."""
+    [role] = re.findall(r"```yaml\n(.*?)```", (REPOSITORY / "docs/operate/run-a-drill.md").read_text(), re.DOTALL)
+    await kubectl.run("apply", "--filename=-", stdin=role)
+    await kubectl.run("create", "serviceaccount", "job")
+    await kubectl.run("create", "rolebinding", "job", "--role=ccf-drill", f"--serviceaccount={kubectl.namespace}:job")
+    config = json.loads(control_plane.kubeconfig.read_text())
+    config["users"][0]["user"]["token"] = (await kubectl.run("create", "token", "job")).strip()
+    (tmp_path / "job").write_text(json.dumps(config))
+    return Kubectl(str(tmp_path / "job"), namespace=kubectl.namespace)
 
 
 def failed_step(result):
@@ -84,26 +135,8 @@ async def until_nothing_is_left(kubectl):
     await until("the drill's objects are gone", is_empty)
 
 
-async def test_a_policy_that_refuses_joiners_is_named_before_anything_is_created(
-    run_drill, kubectl, create, administrator, namespace
-):
-    rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}
-    joiner = {labels.COMMAND: "Join"}
-    constraints = {
-        "resourceRules": [rule],
-        "namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": namespace}},
-        "objectSelector": {"matchLabels": joiner},
-    }
-    policy = {"matchConstraints": constraints, "validations": [{"expression": "false", "message": "no new nodes"}]}
-    create(f"{ADMISSION}/validatingadmissionpolicies", namespace, spec=policy)
-    binding = {"policyName": namespace, "validationActions": ["Deny"]}
-    create(f"{ADMISSION}/validatingadmissionpolicybindings", namespace, spec=binding)
-    pod = {"metadata": {"name": "joiner", "labels": joiner}, "spec": {"containers": [{"name": "ccf", "image": "ccf"}]}}
-
-    async def is_enforced():
-        return "no new nodes" in administrator.post(f"/api/v1/namespaces/{namespace}/pods?dryRun=All", json=pod).text
-
-    await until("the policy is enforced", is_enforced)
+async def test_a_policy_that_refuses_joiners_is_named_before_anything_is_created(run_drill, kubectl, enforce):
+    await enforce(f"object.metadata.?labels[?'{labels.COMMAND}'].orValue('') != 'Join'", "no new nodes")
 
     result = await run_drill(Exit.CHECK_FAILED)
 
@@ -116,6 +149,55 @@ async def test_a_policy_that_refuses_joiners_is_named_before_anything_is_created
     with tarfile.open(result["report"]) as report:
         [summary] = [report.extractfile(file).read() for file in report]
     assert b"no new nodes" in summary
+
+
+@pytest.mark.usefixtures("without_nodes")
+async def test_the_documented_job_passes_in_a_strict_namespace_and_lists_what_it_cannot_read(
+    run_drill, job, enforce, create, create_network, namespace
+):
+    other_application = {"selector": {"team": "payments", "app": "frontend"}, "ports": [{"port": 80}]}
+    create(f"/api/v1/namespaces/{namespace}/services", "frontend", spec=other_application)
+    limit = {"type": "PersistentVolumeClaim", "min": {"storage": "5Gi"}}
+    create(f"/api/v1/namespaces/{namespace}/limitranges", "disks", spec={"limits": [limit]})
+    await enforce(f"{HAS_TEAM} && {OWN_REGISTRY}", "not allowed here")
+    create_network(minimal(storage={"size": "500Gi"}, pods={"labels": {"team": "payments"}}, **WITH_SECRET))
+
+    result = await run_drill(Exit.DONE, "bank", job)
+
+    assert {"check-original", "recheck-original"} <= set(passed_steps(result))
+    assert "Each volume requests 20Gi." in str(result["steps"])
+    assert "storage.class" in str(result["untested"])
+    assert "Whether the Secrets of bank exist" in str(result["untested"])
+
+
+@pytest.mark.extended
+async def test_a_required_label_that_the_drill_must_remove_is_explained(run_drill, enforce, create, namespace):
+    service = {"selector": {"team": "payments"}, "ports": [{"port": 80}]}
+    create(f"/api/v1/namespaces/{namespace}/services", "clients", spec=service)
+    await enforce(HAS_TEAM, "the label team is required")
+
+    step = failed_step(await run_drill(Exit.CHECK_FAILED, pods={"labels": {"team": "payments"}}))
+
+    assert "pods.labels.team (selected by Service clients)" in step["fix"]
+
+
+@pytest.mark.usefixtures("without_nodes")
+@pytest.mark.parametrize(
+    ("spec", "cause"),
+    [
+        pytest.param({"pods": {"priorityClassName": "deleted"}}, "no PriorityClass with name deleted", id="priority"),
+        pytest.param(WITH_SECRET, "Secret deleted", id="secret", marks=pytest.mark.extended),
+    ],
+)
+async def test_a_missing_object_that_only_the_original_needs_fails_the_drill(
+    spec, cause, run_drill, create_network, namespace
+):
+    create_network(minimal(storage={"storageClassName": namespace}, **spec))
+
+    step = failed_step(await run_drill(Exit.CHECK_FAILED, "bank"))
+
+    assert step["id"] == "check-original"
+    assert cause in step["message"]
 
 
 @pytest.mark.extended

@@ -2,82 +2,23 @@
 
 from __future__ import annotations
 
-import asyncio
 import errno
 import io
-import json
-from unittest.mock import AsyncMock
 
 import pytest
 from rich.console import Console
 
-from ccf_operator.cli.app import run
 from ccf_operator.cli.cluster.connectivity import Route
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed
-from ccf_operator.cli.commands import drill as command
 from ccf_operator.cli.drill.exercises import Exercises
 from ccf_operator.cli.drill.inventory import LABEL, Inventory, abandoned_drills, find_drills
 from ccf_operator.cli.drill.step import Step
 from ccf_operator.cli.errors import Failure
 from ccf_operator.model import labels, names
+from unit.cli.drill_cluster import cluster as cluster
 
 NAME = "ccf-drill-0123abcd"
 KUBECTL = Kubectl(namespace="prod")
-
-
-def singular(kind):
-    return kind.partition(".")[0].lower().removesuffix("s")
-
-
-class Cluster:
-    """Answers kubectl commands from objects in memory. `errors` holds what a verb raises for a kind."""
-
-    def __init__(self):
-        self.objects = {}
-        self.errors = {}
-
-    def add(self, kind, name, marks=None, **fields):
-        metadata = {"name": name, "namespace": "prod", "uid": name, "labels": marks or {}, "annotations": {}}
-        self.objects[kind, name] = {"metadata": metadata, "spec": {}, **fields}
-
-    def add_claim(self, name, network, policy="Delete"):
-        marks = {labels.MANAGED_BY: "ccf-operator"} | ({labels.NETWORK: network} if network else {})
-        self.add("pvc", name, marks, spec={"volumeName": name})
-        self.add("persistentvolume", name, spec={"persistentVolumeReclaimPolicy": policy})
-
-    def names(self, kind):
-        return {name for found, name in self.objects if found == kind}
-
-    async def run(self, verb, kind, *words, stdin=None):
-        kind = singular(kind)
-        if error := self.errors.get((verb, kind)):
-            raise error
-        if verb == "create":
-            raw = json.loads(stdin)
-            self.add(singular(raw["kind"]), raw["metadata"]["name"], raw["metadata"]["labels"])
-            return ""
-        found = [self.objects[kind, name] for name in self.names(kind) if self._matches(kind, name, words)]
-        for raw in found:
-            if verb == "delete":
-                del self.objects[kind, raw["metadata"]["name"]]
-            elif verb == "annotate":
-                raw["metadata"]["annotations"].update([words[-2].split("=", 1)])
-        return json.dumps({"items": found}) if words[0] == "--selector" else "".join(map(json.dumps, found))
-
-    def _matches(self, kind, name, words):
-        if words[0] != "--selector":
-            return name in words
-        key, _, value = words[1].partition("=")
-        marks = self.objects[kind, name]["metadata"]["labels"]
-        return not key or (key in marks and value in ("", marks[key]))
-
-
-@pytest.fixture
-def cluster(monkeypatch):
-    cluster = Cluster()
-    monkeypatch.setattr(Kubectl, "run", cluster.run)
-    monkeypatch.setattr("ccf_operator.cli.drill.inventory.HEARTBEAT_SECONDS", 0)
-    return cluster
 
 
 @pytest.fixture
@@ -158,18 +99,3 @@ async def test_cleanup_runs_after_the_terminal_was_closed(cluster, inventory):
 
     await Step("clean-up", "Delete", inventory.delete_all).run(Console(file=ClosedTerminal()))
     assert cluster.objects == {}
-
-
-def test_an_interrupted_cleanup_is_reported_and_can_be_continued(cluster, monkeypatch, capsys):
-    monkeypatch.setattr(command, "check_cluster", AsyncMock(return_value=""))
-    cluster.add("ccfnetwork", "bank", spec={"nodes": 3})
-    monkeypatch.setattr(Exercises, "open", AsyncMock(side_effect=asyncio.CancelledError))
-    cluster.errors["get", "ccfrecoverydecision"] = asyncio.CancelledError()
-
-    with pytest.raises(asyncio.CancelledError):
-        run(["drill", "bank", "--namespace=prod", "--yes", "--output=json"])
-
-    result = json.loads(capsys.readouterr().out)
-    assert not result["passed"]
-    assert "drill --clean-up" in result["remaining"][0]
-    assert cluster.names("configmap") == {result["drill"]}

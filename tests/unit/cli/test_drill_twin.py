@@ -7,12 +7,11 @@ from copy import deepcopy
 import pytest
 
 from ccf_operator.api.spec import CCFNetworkSpec
-from ccf_operator.cli.cluster.kubectl import Kubectl
-from ccf_operator.cli.drill.original import Original, read_original
-from ccf_operator.cli.drill.twin import address, own_location, selects_every_network, twin_spec
+from ccf_operator.cli.drill.locations import address, own_location
+from ccf_operator.cli.drill.pod_labels import selected_labels, selects_every_network
+from ccf_operator.cli.drill.twin import twin_spec
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.model import labels
-from unit.cli.kubectl_stub import stub
 
 KEPT = """
     nodes image ccfVersion imagePullPolicy imagePullSecrets command enclave storage serviceIdentity consensus ledger
@@ -33,12 +32,11 @@ CHANGED = """
 """
 BUCKET = {"s3": {"bucket": "ledgers"}}
 LOCATION = BUCKET | {"prefix": "prod/bank"}
-FROM_BACKUP = {"source": LOCATION}
 FROM_ARCHIVE = {"source": LOCATION, "archive": {}}
 
 
-def twin(spec, *selecting, with_secrets=False, restore=None):
-    return twin_spec(spec, selecting, with_secrets=with_secrets, restore=restore)[0]
+def twin(spec, with_secrets=False, is_copy=False):
+    return twin_spec(spec, with_secrets=with_secrets, is_copy=is_copy)[0]
 
 
 def spec_with(paths):
@@ -50,18 +48,7 @@ def spec_with(paths):
 
 
 def selecting(kind, selector):
-    return {"kind": kind, "spec": {"selector": selector}}
-
-
-def related(kind, destination=BUCKET, name="nightly", **status):
-    metadata = {"name": name, "creationTimestamp": "2026-01-01T00:00:00Z"}
-    spec = {"network": "bank", "destination": destination}
-    return {"kind": kind, "metadata": metadata, "spec": spec, "status": status}
-
-
-BACKUP = related("CCFBackup", txID="2.90", completedAt="2026-01-02T00:00:00Z")
-SNAPSHOT = related("CCFBackup", {"volumeSnapshot": {}}, "disk", txID="2.95", completedAt="2026-01-03T00:00:00Z")
-ARCHIVE = related("CCFArchive", txID="2.100")
+    return {"kind": kind, "metadata": {"name": "front"}, "spec": {"selector": selector}}
 
 
 def test_every_spec_field_has_a_decision():
@@ -109,12 +96,12 @@ def test_twin_gets_the_application_secrets_only_on_request_and_never_those_of_si
 
 def test_copy_may_downgrade_if_a_real_restore_may():
     original = {"rollout": {"allowDowngrade": True, "paused": True}}
-    assert twin(original, restore=FROM_BACKUP)["rollout"] == {"allowDowngrade": True}
+    assert twin(original, is_copy=True)["rollout"] == {"allowDowngrade": True}
 
 
-def test_copy_has_the_marker_and_nothing_that_an_older_operator_would_restore():
+def test_copy_has_nothing_that_an_older_operator_would_restore():
     original = {"nodes": 5, "restore": FROM_ARCHIVE, "standby": True, "dnsSuffix": "ccf.internal"}
-    assert twin(original, restore=FROM_BACKUP) == {"nodes": 1, "pods": {}, "restoreDrill": FROM_BACKUP}
+    assert twin(original, is_copy=True) == {"nodes": 1, "pods": {}}
 
 
 @pytest.mark.parametrize(
@@ -125,14 +112,28 @@ def test_copy_has_the_marker_and_nothing_that_an_older_operator_would_restore():
         ("Service", {"app": "bank", labels.NETWORK: "bank"}, {"app", "team"}),
         ("Service", {"app": "web", "team": "ops"}, {"app", "team"}),
         ("Service", {labels.NAME: "web", "team": "ops"}, {"app", "team"}),
+        ("Service", {"team": "ops", "tier": "web"}, {"app", "team"}),
+        ("Service", {"app": "bank", labels.PRIMARY: "true"}, {"team"}),
+        (
+            "PodDisruptionBudget",
+            {"matchExpressions": [{"key": "app", "operator": "In", "values": ["web"]}]},
+            {"app", "team"},
+        ),
+        ("PodDisruptionBudget", {"matchExpressions": [{"key": "app", "operator": "DoesNotExist"}]}, {"app", "team"}),
         ("Service", None, {"app", "team"}),
         ("PodDisruptionBudget", {"matchLabels": {"team": "ops"}}, {"app"}),
         ("PodDisruptionBudget", {"matchExpressions": [{"key": "app", "operator": "Exists"}]}, {"team"}),
     ],
 )
 def test_twin_loses_only_the_labels_by_which_it_could_be_selected(kind, selector, kept):
-    spec = twin({"pods": {"labels": {"app": "bank", "team": "ops"}}}, selecting(kind, selector))
-    assert spec["pods"]["labels"].keys() == kept
+    own = {"app": "bank", "team": "ops"}
+    admitted = own | {"injected": "true"}
+    assert own.keys() - selected_labels(own, [admitted], [selecting(kind, selector)]).keys() == kept
+
+
+def test_any_label_may_be_injected_if_no_admitted_pod_is_known():
+    service = selecting("Service", {"team": "ops", "tier": "web"})
+    assert selected_labels({"team": "ops"}, [], [service]) == {"team": "Service front"}
 
 
 @pytest.mark.parametrize(
@@ -173,37 +174,3 @@ def test_a_prefix_that_is_invalid_or_inside_the_original_is_refused(parent):
     with pytest.raises(Failure) as failed:
         own_location(LOCATION, "twin", parent)
     assert failed.value.code is Exit.USAGE
-
-
-@pytest.mark.parametrize(
-    ("objects", "skip_archive", "expected"),
-    [
-        ([BACKUP, ARCHIVE], False, FROM_ARCHIVE),
-        ([BACKUP, ARCHIVE], True, FROM_BACKUP),
-        ([BACKUP, related("CCFArchive", txID="2.9")], False, FROM_BACKUP),
-        ([SNAPSHOT, BACKUP], False, {"source": {"volumeSnapshot": {"name": "disk"}}}),
-        ([related("CCFBackupSchedule")], False, FROM_BACKUP),
-    ],
-)
-def test_the_newest_copy_is_read_from_the_original_prefix(objects, skip_archive, expected):
-    assert Original("bank", "prod", {}, objects).newest_copy(skip_archive=skip_archive) == expected
-
-
-def test_a_manifest_that_restores_an_archive_is_tested_with_that_archive():
-    spec = {"restore": {"source": BUCKET, "archive": {}, "ifEmpty": "Create"}}
-    assert Original("bank", "prod", spec).newest_copy(skip_archive=False) == FROM_ARCHIVE
-
-
-def test_an_incomplete_backup_is_not_restored():
-    with pytest.raises(Failure, match="has no backup"):
-        Original("bank", "prod", {}, [related("CCFBackup")]).newest_copy(skip_archive=False)
-
-
-async def test_an_applied_manifest_keeps_the_progress_of_its_archive(tmp_path, monkeypatch):
-    cluster = stub(tmp_path)
-    monkeypatch.setenv("KUBECTL", cluster.program)
-    cluster.put("CCFBackup", BACKUP)
-    cluster.put("CCFArchive", ARCHIVE)
-    network = {"metadata": {"name": "bank", "namespace": "prod"}, "spec": {}}
-    original = await read_original(Kubectl(), network, [related("CCFArchive")])
-    assert original.newest_copy(skip_archive=False) == FROM_ARCHIVE

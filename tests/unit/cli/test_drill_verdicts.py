@@ -16,10 +16,12 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, cluster_failure
 from ccf_operator.cli.drill import guards, verdicts
 from ccf_operator.cli.drill.consortium import Consortium
+from ccf_operator.cli.drill.copies import find_copies
 from ccf_operator.cli.drill.exercises import Exercises
 from ccf_operator.cli.drill.inventory import Inventory
 from ccf_operator.cli.drill.original import Original
-from ccf_operator.cli.drill.plan import plan_copy, plan_twin
+from ccf_operator.cli.drill.plan import Plan
+from ccf_operator.cli.drill.twin_plan import plan_twin
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.preflight.quota import Demand
 from ccf_operator.member.records import Identity
@@ -35,6 +37,12 @@ OTHER_SERVICE = certificate(ec.generate_private_key(ec.SECP384R1()))
 
 def ends_with(code):
     return nullcontext() if code is Exit.DONE else pytest.raises(Failure, check=lambda failure: failure.code is code)
+
+
+def planned(original, nodes=3, sizes=("10Gi",)):
+    plan = Plan(networks=[Exercises(Inventory(Kubectl(), "twin", 1), {"nodes": nodes}, None, None, None)])
+    plan_twin(plan, original, None, sizes)
+    return plan
 
 
 def condition(kind, status):
@@ -98,8 +106,7 @@ def test_an_invalid_manifest_is_not_blamed_on_the_connection():
 
 @pytest.mark.parametrize(("nodes", "losses"), [(1, [1]), (2, [2]), (4, [3, 4]), (5, [3, 5])])
 def test_a_twin_loses_a_majority_and_then_all_nodes(nodes, losses):
-    exercises = Exercises(Inventory(Kubectl(), "twin", 1), {"nodes": nodes}, None, None, None)
-    plan = plan_twin(Original("bank", "prod", {}), exercises, None)
+    plan = planned(Original("bank", "prod", {}), nodes)
     assert [step.perform.args[0] for step in plan.steps if step.id.startswith("lose-")] == losses
 
 
@@ -135,14 +142,14 @@ def test_an_archive_must_reach_the_last_transaction(archived, code):
 )
 def test_a_copy_passes_only_with_the_result_recovered(status, code):
     with ends_with(code):
-        verdicts.recovered_copy(NetworkStatus.model_validate(status), NOW)
+        verdicts.recovered_copy(NetworkStatus.model_validate(status))
 
 
 @pytest.mark.parametrize(("created", "age"), [(NOW - timedelta(hours=1), 3600), (None, None)])
 def test_a_recovered_copy_has_its_end_its_age_and_the_warning_of_the_restore(created, age):
     backup = {"name": "archive/", "createdAt": created, "warning": "Records were deleted."}
     status = NetworkStatus.model_validate({"restoreDrill": {"result": "Recovered", "txID": "2.9", "backup": backup}})
-    text, data = verdicts.recovered_copy(status, NOW)
+    text, data = verdicts.describe_copy(status.restore_drill, NOW)
     assert text.endswith("Warning: Records were deleted.")
     assert (data["txID"], data.get("ageSeconds"), data["warning"]) == ("2.9", age, backup["warning"])
 
@@ -155,13 +162,25 @@ def test_a_drill_never_ties_the_backup_pvc_to_a_host(modes, writes, reading):
     location = {"persistentVolumeClaim": {"claimName": "kept"}, "prefix": "bank"}
     claim = {"metadata": {"name": "kept"}, "status": {"accessModes": modes}}
     original = Original("bank", "prod", {}, [{"kind": "CCFBackupSchedule", "spec": {"destination": location}}], [claim])
-    exercises = Exercises(Inventory(Kubectl(), "twin", 1), {"nodes": 3}, None, None, None)
-    plan = plan_twin(original, exercises, None)
+    plan = planned(original)
     assert (bool(plan.objects), "pvc://kept" in str(plan.untested)) == (writes, not writes)
     with ends_with(reading):
-        plan_copy(original, {"source": location}, exercises)
+        find_copies(original, skip_archive=False)
 
 
 def test_a_copy_waits_while_it_has_only_the_default_status_of_the_crd():
     with ends_with(Exit.NOT_NOW):
-        verdicts.recovered_copy(NetworkStatus.model_validate(INITIAL_STATUS), NOW)
+        verdicts.recovered_copy(NetworkStatus.model_validate(INITIAL_STATUS))
+
+
+@pytest.mark.parametrize(
+    ("nodes", "destination", "count"),
+    [(3, {"s3": {"bucket": "b"}}, 9), (3, {"volumeSnapshot": {}}, 10), (1, {"s3": {"bucket": "b"}}, 4)],
+)
+def test_the_plan_counts_the_small_volumes_of_a_twin_with_a_backup_and_an_archive(nodes, destination, count):
+    schedule = {"kind": "CCFBackupSchedule", "spec": {"destination": destination}}
+    archive = {"kind": "CCFArchive", "spec": {"destination": {"s3": {"bucket": "b"}}}}
+    plan = planned(Original("bank", "prod", {}, [schedule, archive]), nodes, ["1Gi", "500Gi"])
+    assert f"{count} volumes of 1Gi" in plan.volumes[0]
+    assert plan.networks[0].network()["spec"]["storage"] == {"size": "1Gi"}
+    assert "500Gi" in plan.untested[-1]

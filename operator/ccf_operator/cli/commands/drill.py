@@ -13,21 +13,19 @@ from ccf_operator.cli.cluster.connectivity import Route
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import message_console
-from ccf_operator.cli.drill.consortium import new_consortium
-from ccf_operator.cli.drill.exercises import Exercises
-from ccf_operator.cli.drill.guards import check_cluster
-from ccf_operator.cli.drill.inventory import Inventory, another_drill, find_drills, new_name
+from ccf_operator.cli.drill.copies import find_copies
+from ccf_operator.cli.drill.copy_plan import plan_copies
+from ccf_operator.cli.drill.dry_runs import volume_sizes
+from ccf_operator.cli.drill.inventory import Inventory, find_drills, new_name
 from ccf_operator.cli.drill.options import DrillOptions
 from ccf_operator.cli.drill.original import Original
-from ccf_operator.cli.drill.plan import Plan, plan_copy, plan_twin
+from ccf_operator.cli.drill.plan import Plan, begin_plan
 from ccf_operator.cli.drill.reading import find_original
 from ccf_operator.cli.drill.run import Run
-from ccf_operator.cli.drill.step import Step
-from ccf_operator.cli.drill.twin import twin_spec
-from ccf_operator.cli.drill.view import print_list, show_result
+from ccf_operator.cli.drill.twin_plan import plan_twin
+from ccf_operator.cli.drill.view import show_plan, show_result
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.confirmation import confirm
-from ccf_operator.cli.new_network.options import read_constitution
 from ccf_operator.cli.preflight.reads import current_namespace
 
 _TIMEOUT = 600
@@ -57,19 +55,23 @@ async def drill(
 ) -> None:
     """Test a recovery without touching your network.
 
-    The command creates a twin with the same image, storage and pod settings, its own member and an empty ledger. It
-    replaces a node, loses the quorum, and restores backups. With --from-backup, it instead recovers the public ledger
-    of your newest backup, in a copy that cannot be opened.
+    The command checks that nothing would stop a recovery of your network. It then creates a twin with the same image,
+    StorageClass and pod settings, its own member and an empty ledger. It replaces a node, loses the quorum, and
+    restores backups.
+
+    With --from-backup, it instead recovers the public ledger from the archive and from each backup location, in copies
+    that cannot be opened. Each must hold this service, and be as recent as its schedule or interval promises.
 
     The command shows its plan and prompts first. It deletes what it created, and lists what remains. If a step fails,
-    it writes a report to the current directory, and the exit code is 10.
+    it writes a report to the current directory, and the exit code is 10. If it gives way to a real recovery, the exit
+    code is 8.
     """
     _check_usage(name, options, clean_up=clean_up)
     out = message_console(output)
     seconds = seconds or (_COPY_TIMEOUT if options.from_backup else _TIMEOUT)
     if clean_up:
         inventory = Inventory(kubectl.within(await current_namespace(kubectl)), new_name(), seconds)
-        plan = Plan([], [])
+        plan = Plan()
     else:
         original = await find_original(kubectl, name, options.filename)
         inventory = Inventory(kubectl.within(original.namespace), new_name(), seconds)
@@ -77,8 +79,7 @@ async def drill(
     run = Run(inventory, plan, await find_drills(inventory.kubectl))
     if run.steps:
         heading = f"Plan of {inventory.name} in namespace {inventory.kubectl.namespace}"
-        print_list(out, heading, [step.title for step in run.steps])
-        print_list(out, "Not tested", plan.untested)
+        show_plan(out, heading, run.steps, plan)
         confirm("Continue?", "You declined, so nothing was changed.", skip_prompt=yes)
     try:
         await run.perform(out)
@@ -100,30 +101,10 @@ def _check_usage(name: str | None, options: DrillOptions, *, clean_up: bool) -> 
 
 
 async def _plan(original: Original, inventory: Inventory, options: DrillOptions, route: Route, out: Console) -> Plan:
-    kubectl = inventory.kubectl
-    restore = original.newest_copy(skip_archive=options.skip_archive) if options.from_backup else None
-    selecting = await kubectl.list("services,poddisruptionbudgets", "")
-    spec, omitted = twin_spec(original.spec, selecting, with_secrets=options.with_secrets, restore=restore)
-    consortium, constitution = new_consortium(), read_constitution(())
-    spec["members"] = [consortium.member_spec]
-    spec["constitution"] = {"configMapRef": {"name": inventory.name}, "files": list(constitution)}
-    if options.priority_class:
-        spec["pods"]["priorityClassName"] = options.priority_class
-    exercises = Exercises(inventory, spec, consortium, route, out)
-    plan = plan_copy(original, restore, exercises) if restore else plan_twin(original, exercises, options.prefix)
-    config_map = inventory.manifest("ConfigMap", inventory.name, data=constitution)
-
-    async def check() -> str:
-        # A rollout, which replaces a node of a small twin, needs the quota of one more node.
-        nodes = spec["nodes"] + (1 if restore is None and spec["nodes"] in (1, 2) else 0)
-        warning = await check_cluster(kubectl, [config_map, exercises.network(nodes=nodes), *plan.objects], route)
-        await inventory.create(config_map)
-        if others := (await find_drills(kubectl)).keys() - {inventory.name}:
-            raise another_drill(min(others))
-        return warning
-
-    plan.steps.insert(0, Step("check", "Check the policies and quotas", check))
-    if omitted:
-        plan.untested.append(f"Settings that the drill omits to protect {original.name}: {', '.join(omitted)}.")
-    plan.original, plan.exercises = original.name, exercises
+    plan = await begin_plan(original, inventory, options, route, out)
+    if options.from_backup:
+        plan_copies(plan, original, find_copies(original, skip_archive=options.skip_archive))
+    else:
+        sizes = await volume_sizes(inventory.kubectl, plan.networks[0].network())
+        plan_twin(plan, original, options.prefix, sizes)
     return plan

@@ -6,8 +6,8 @@ import asyncio
 import json
 import secrets
 from collections.abc import Awaitable, Callable, Collection
+from contextlib import suppress
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
 from functools import partial
 from typing import TypeVar
 
@@ -18,6 +18,7 @@ from ccf_operator.api.archive import CCFArchiveStatus
 from ccf_operator.api.backup import CCFBackupStatus
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import Actor
+from ccf_operator.api.restore_status import RestoreDrillStatus
 from ccf_operator.cli.cluster import decisions, waiting
 from ccf_operator.cli.cluster.connectivity import Route
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, Object, cluster_failure
@@ -27,38 +28,74 @@ from ccf_operator.cli.connections.cluster_access import open_session
 from ccf_operator.cli.display.formatting import shorten
 from ccf_operator.cli.drill import verdicts
 from ccf_operator.cli.drill.consortium import Consortium
+from ccf_operator.cli.drill.dry_runs import is_smaller
+from ccf_operator.cli.drill.guards import check_cluster
 from ccf_operator.cli.drill.inventory import Inventory
-from ccf_operator.cli.drill.original import SNAPSHOT
-from ccf_operator.cli.drill.twin import address
+from ccf_operator.cli.drill.locations import SNAPSHOT, address
+from ccf_operator.cli.drill.real_recoveries import give_way, real_networks
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.sessions.session import Session
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.model import labels
 
 STALLED_SECONDS = 45.0
+LOOK_SECONDS = 5.0
+"""How often a drill looks for a real recovery that needs its resources."""
 
 T = TypeVar("T")
 
 
+class _VolumeRefused(Exception):
+    """Ends the wait for a twin whose volumes may be too small."""
+
+
 @dataclass
 class Exercises:
-    """The steps for one network. `recovered` is the result of `recover_copy`."""
+    """The steps for one network."""
 
     inventory: Inventory
     spec: Object
     consortium: Consortium
     route: Route
     out: Console
-    recovered: dict[str, object] | None = None
+    larger_sizes: list[str] = field(default_factory=list)
+    """The volume sizes that remain to be tried."""
     _tokens: set[str] = field(default_factory=set)
+    _next_look: float = 0.0
 
     @property
     def _kubectl(self) -> Kubectl:
         return self.inventory.kubectl
 
+    @property
+    def _survives_a_loss(self) -> bool:
+        nodes: int = self.spec["nodes"]
+        return nodes > majority(nodes)
+
     def network(self, **changes: object) -> Object:
         """Return the manifest of the network."""
         return self.inventory.manifest(labels.KIND, self.inventory.name, spec=self.spec | changes)
+
+    def largest_network(self) -> Object:
+        """Return the manifest with the most nodes that exist together. A rollout adds one to a small twin."""
+        has_rollout = "restoreDrill" not in self.spec and not self._survives_a_loss
+        return self.network(nodes=self.spec["nodes"] + 1) if has_rollout else self.network()
+
+    def resize(self, size: str) -> None:
+        """Set the volume size for the next time that the network is created."""
+        self.spec["storage"] = self.spec.get("storage", {}) | {"size": size}
+
+    async def open_smallest(self) -> str:
+        """Create and open the twin, with the first volume size that the storage driver accepts."""
+        while True:
+            try:
+                remark = await self.open()
+            except _VolumeRefused:
+                await self.inventory.delete_network()
+                await self._enlarge(self.larger_sizes.pop(0))
+            else:
+                self.larger_sizes.clear()
+                return f"{remark} Each volume requests {self.spec['storage']['size']}."
 
     async def open(self, **changes: object) -> str:
         """Create the twin and open it."""
@@ -69,7 +106,7 @@ class Exercises:
 
     async def replace_node(self) -> str:
         """Delete the pod of one node. If that would lose the quorum, ask the operator to replace the node."""
-        if self.spec["nodes"] > majority(self.spec["nodes"]):
+        if self._survives_a_loss:
             return await self.lose(1)
         nodes = _serving(await self._serve())[:1]
         patch = "--patch=" + json.dumps({"spec": {"rollout": {"replace": nodes}}})
@@ -110,17 +147,30 @@ class Exercises:
     async def restore(self, restore: Object) -> str:
         """Delete the twin with all its volumes, and restore it."""
         await self.inventory.delete_network()
+        if SNAPSHOT in restore["source"]:
+            await self._fit_snapshots()
         return await self.open(restore=restore)
 
-    async def recover_copy(self) -> str:
-        """Create a copy from a backup, and wait for the operator's result."""
+    async def recover_copy(self) -> RestoreDrillStatus:
+        """Create a copy from a backup, and return the operator's result."""
 
-        async def result() -> tuple[str, dict[str, object]]:
-            return verdicts.recovered_copy((await load(self._kubectl, self.inventory.name)).status, datetime.now(UTC))
+        async def result() -> RestoreDrillStatus:
+            return verdicts.recovered_copy((await load(self._kubectl, self.inventory.name)).status)
 
         await self.inventory.create(self.network())
-        text, self.recovered = await self._retry(result)
-        return text
+        return await self._retry(result)
+
+    async def _fit_snapshots(self) -> None:
+        """A driver can round a small volume up, and then restores its snapshot only to a volume of that size."""
+        for snapshot in await self.inventory.snapshots():
+            needed = str(snapshot.get("status", {}).get("restoreSize") or 0)
+            if is_smaller(self.spec["storage"]["size"], needed):
+                await self._enlarge(needed)
+
+    async def _enlarge(self, size: str) -> None:
+        self.out.print(Text(f"  The twin continues with volumes of {size}.", style="dim"), soft_wrap=True)
+        self.resize(size)
+        await check_cluster(self._kubectl, [self.largest_network()], self.route)
 
     async def _serve(self, without: Collection[str] = ()) -> Network:
         """Act as the member and the administrator, until all nodes serve and none of them is in `without`."""
@@ -128,6 +178,8 @@ class Exercises:
         async def advance() -> Network:
             network = await load(self._kubectl, self.inventory.name)
             status, action = network.status, network.status.required_action
+            if self.larger_sizes and verdicts.is_first_volume_refused(status):
+                raise _VolumeRefused
             if action is not None and action.actor is Actor.MEMBERS:
                 await self._in_session(partial(self.consortium.act, kind=action.kind))
             elif status.reason == Reason.APPROVAL_REQUIRED:
@@ -161,12 +213,21 @@ class Exercises:
         async with open_session(self._kubectl, self.inventory.name, node=node, connectivity=self.route) as session:
             await use(session)
 
+    async def _give_way(self, now: float) -> None:
+        if now < self._next_look:
+            return
+        self._next_look = now + LOOK_SECONDS
+        with suppress(KubectlFailed):  # The step itself reports an API server that stays unreachable.
+            for network in await real_networks(self._kubectl):
+                give_way(network)
+
     async def _retry(self, attempt: Callable[[], Awaitable[T]]) -> T:
         """Repeat an attempt as `verdicts` describes, and print each new cause."""
         clock = asyncio.get_running_loop().time
         began = moved = clock()
         shown = set()
         while True:
+            await self._give_way(clock())
             try:
                 return await attempt()
             except (Failure, KubectlFailed) as error:

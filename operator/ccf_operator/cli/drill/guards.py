@@ -7,11 +7,11 @@ from datetime import UTC, datetime
 
 from ccf_operator.cli.cluster.connectivity import Route
 from ccf_operator.cli.cluster.kubectl import Kubectl, Object
-from ccf_operator.cli.drill.twin import selects_every_network
+from ccf_operator.cli.drill.pod_labels import selects_every_network
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.preflight import installation
 from ccf_operator.cli.preflight.checklist import Checklist
-from ccf_operator.cli.preflight.findings import Result
+from ccf_operator.cli.preflight.findings import Finding, Result
 from ccf_operator.cli.preflight.manifest import Manifest
 from ccf_operator.cli.preflight.quota import Demand, judge_quotas
 from ccf_operator.cli.preflight.reads import Cluster
@@ -20,7 +20,7 @@ from ccf_operator.model import labels
 _ELSEWHERE = "You can also run the drill from a manifest in another namespace."
 
 
-async def check_cluster(kubectl: Kubectl, objects: Sequence[Object], route: Route) -> str:
+async def check_cluster(kubectl: Kubectl, objects: Sequence[Object], route: Route, omitted: Sequence[str] = ()) -> str:
     """Run the checks of `check` on a drill's objects, and return a warning or nothing. Raises Failure."""
     assert kubectl.namespace is not None
     cluster, now = Cluster(kubectl), datetime.now(UTC)
@@ -34,8 +34,7 @@ async def check_cluster(kubectl: Kubectl, objects: Sequence[Object], route: Rout
         raise Failure(Exit.CLUSTER, "The CRDs do not support --from-backup.", "Upgrade the operator and its CRDs.")
     # The check cannot find a renamed operator, and the drill itself shows whether the pods are scheduled.
     if blocking := [found for found in failed if not found.id.startswith((installation.RUNNING, "placement."))]:
-        code = Exit.UNSAFE if blocking[0].id.startswith("quota.") else Exit.CHECK_FAILED
-        raise Failure(code, blocking[0].message, blocking[0].fix or "")
+        raise _refusal(blocking[0], omitted)
     if not own.demands:
         why = "You cannot list the namespace's ResourceQuotas or LimitRanges, so the drill could block a real recovery."
         raise Failure(Exit.UNSAFE, why, "Ask your cluster administrator for that permission.")
@@ -46,6 +45,20 @@ async def check_cluster(kubectl: Kubectl, objects: Sequence[Object], route: Rout
         checked = [section.network for section in await others.run(kubectl.namespace, None) if section.network]
         refuse_shortage(quotas, needs, {name: others.demands.get(name) for name in checked}, now)
     return " ".join(found.message for found in failed)
+
+
+def _refusal(finding: Finding, omitted: Sequence[str]) -> Failure:
+    """Return the error for a failed check. Its cause may be a setting that the drill has `omitted` from the pods."""
+    code = Exit.UNSAFE if finding.id.startswith("quota.") else Exit.CHECK_FAILED
+    lacking = [setting for setting in omitted if setting.startswith("pods.")]
+    if not finding.id.startswith("pod.") or not lacking:
+        return Failure(code, finding.message, finding.fix or "")
+    fix = (
+        f"The drill has removed these settings from its own pods: {', '.join(lacking)}. If the policy requires one, "
+        f"your network is not at fault. To keep a label, add {labels.NETWORK} to the selector. To set a priority, use "
+        f"--priority-class. For any other refusal: {finding.fix}"
+    )
+    return Failure(code, finding.message, fix)
 
 
 def refuse_preemption(pod: Object, others: Sequence[Object]) -> None:

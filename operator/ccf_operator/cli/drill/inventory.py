@@ -25,6 +25,7 @@ _MISSED_HEARTBEATS = 6
 _HEARTBEAT = f"{labels.GROUP}/heartbeat"
 _RECORD = f"{labels.GROUP}/drill-record"
 _FORMAT = 1
+_SNAPSHOTS = f"volumesnapshots.{labels.VOLUME_SNAPSHOT_GROUP}"
 _NAME = re.compile(r"ccf-drill-[0-9a-f]{8}")
 """The chart's alerts ignore networks with these names."""
 
@@ -89,6 +90,10 @@ class Inventory:
         finally:
             task.cancel()
 
+    async def snapshots(self) -> list[Object]:
+        """Return the VolumeSnapshots of the drill's network."""
+        return await list_if_served(self.kubectl, _SNAPSHOTS, f"{labels.NETWORK}={self.name}")
+
     async def delete_network(self) -> None:
         """Delete the network with its archive, its decisions and its PVCs. Its backups stay."""
         for kind in (labels.KIND, labels.ARCHIVE_KIND, labels.DECISION_KIND):
@@ -108,11 +113,10 @@ class Inventory:
         await self._delete(f"{labels.BACKUP_KIND}.{labels.GROUP}", LABEL)
         await self.delete_network()
         if "snapshots" in self.record:  # Otherwise, the user needs no permission for them.
-            kind = f"volumesnapshots.{labels.VOLUME_SNAPSHOT_GROUP}"
-            snapshots = await list_if_served(self.kubectl, kind, f"{labels.NETWORK}={self.name}")
+            snapshots = await self.snapshots()
             contents = (raw.get("status", {}).get("boundVolumeSnapshotContentName") for raw in snapshots)
             await self.remember("snapshots", *filter(None, contents))
-            await self._delete(kind, labels.NETWORK)
+            await self._delete(_SNAPSHOTS, labels.NETWORK)
         remaining = [
             *(f"Any files in {address}" for address in self.record.get("files", ())),
             *await self._retained("volumes", "PersistentVolume", "persistentVolumeReclaimPolicy"),

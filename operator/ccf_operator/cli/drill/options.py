@@ -23,11 +23,11 @@ class DrillOptions:
         ),
     ] = None
     from_backup: Annotated[
-        bool, typer.Option("--from-backup", help="Recover the newest backup or archive instead of an empty twin.")
+        bool, typer.Option("--from-backup", help="Recover the archive and the newest backup of each location.")
     ] = False
-    skip_archive: Annotated[
-        bool, typer.Option("--skip-archive", help="With --from-backup, use a backup even if the archive is newer.")
-    ] = False
+    skip_archive: Annotated[bool, typer.Option("--skip-archive", help="With --from-backup, test only the backups.")] = (
+        False
+    )
     prefix: Annotated[
         str | None,
         typer.Option(metavar="PATH", help="Parent of the twin's backups. By default, they are next to your prefix."),

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
 
+from ccf_operator.api.service_status import HighWaterMark, ServiceStatus, Verdict
+from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, Object
-from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.cluster.network import from_objects
+from ccf_operator.cli.drill.locations import SNAPSHOT
 from ccf_operator.model import labels
-from ccf_operator.model.txid import TxID
 
-SNAPSHOT = "volumeSnapshot"
 _RELATED = (labels.BACKUP_KIND, labels.SCHEDULE_KIND, labels.ARCHIVE_KIND)
 
 
@@ -24,6 +26,43 @@ class Original:
     related: Sequence[Object] = ()
     claims: Sequence[Object] = ()
     """The PVCs of the namespace."""
+    status: NetworkStatus | None = None
+    """None if the network exists only in a manifest."""
+    read_at: datetime = field(default_factory=lambda: datetime.now(UTC))
+
+    @property
+    def is_down(self) -> bool:
+        """Whether the network is gone or has stopped serving."""
+        return self.status is None or is_down(self.status)
+
+    @property
+    def service(self) -> ServiceStatus | None:
+        """The network's service, unless it has none here or a later service may have replaced it."""
+        status = self.status
+        if status is None or status.outdated is not None or status.is_superseded or status.is_standby:
+            return None
+        return status.service if status.service.public_key is not None else None
+
+    @property
+    def high_water_mark(self) -> HighWaterMark | None:
+        """The last transaction that `service` is known to have committed."""
+        return self.status.high_water_mark if self.status is not None and self.service is not None else None
+
+    @property
+    def recorded_first_key(self) -> str | None:
+        """The key of the service that started the ledger, according to the newest CCFBackup."""
+        return self.backups[-1]["status"].get("firstServiceKey") if self.backups else None
+
+    @property
+    def schedules(self) -> list[Object]:
+        """The CCFBackupSchedules."""
+        return self._of_kind(labels.SCHEDULE_KIND)
+
+    @property
+    def backups(self) -> list[Object]:
+        """The complete CCFBackups, in the order of their completion."""
+        complete = [raw for raw in self._of_kind(labels.BACKUP_KIND) if "completedAt" in raw.get("status", {})]
+        return sorted(complete, key=lambda raw: raw["status"]["completedAt"])
 
     @property
     def archive(self) -> Object | None:
@@ -33,12 +72,12 @@ class Original:
     @property
     def backup_locations(self) -> list[Object]:
         """The distinct destinations of the schedules, or else that of the newest backup."""
-        found = [self.location_of(raw) for raw in self._of_kind(labels.SCHEDULE_KIND) or self._backups()[-1:]]
+        found = [self.location_of(raw) for raw in self.schedules or self.backups[-1:]]
         return [location for index, location in enumerate(found) if location not in found[:index]]
 
     def location_of(self, raw: Object) -> Object:
-        """Return an object's destination with an explicit prefix, because the default depends on the network's name."""
-        return self._with_prefix(raw["spec"]["destination"])
+        """Return an object's destination, with an explicit prefix."""
+        return self.with_prefix(raw["spec"]["destination"])
 
     def access_modes(self, location: Object) -> Sequence[str] | None:
         """Return the access modes of a location's PVC, which has none until it is bound. None for other storage."""
@@ -47,39 +86,19 @@ class Original:
         claim = next((raw for raw in self.claims if raw["metadata"]["name"] == wanted["claimName"]), {})
         return list(claim.get("status", {}).get("accessModes", ()))
 
-    def newest_copy(self, *, skip_archive: bool) -> Object:
-        """Return the `spec.restore` that reaches furthest in the ledger. Raises Failure if no location is known."""
-        backup, archive = next(reversed(self._backups()), None), None if skip_archive else self.archive
-        if archive is not None and (backup is None or _end(archive) >= _end(backup)):
-            return {"source": self.location_of(archive), "archive": {}}
-        if backup is not None:
-            return {"source": restore_source(self.location_of(backup), backup["metadata"]["name"])}
-        if sources := [location for location in self.backup_locations if SNAPSHOT not in location]:
-            return {"source": sources[0]}
-        if "restore" in self.spec:
-            source = {"source": self._with_prefix(self.spec["restore"]["source"])}
-            return source | ({"archive": {}} if "archive" in self.spec["restore"] and not skip_archive else {})
-        fix = "Create a backup first, or use --filename with a manifest that has its CCFBackupSchedule or CCFArchive."
-        raise Failure(Exit.NOT_FOUND, f"Network {self.name} has no backup that the drill can restore.", fix)
-
-    def _with_prefix(self, location: Object) -> Object:
+    def with_prefix(self, location: Object) -> Object:
+        """Return a location with an explicit prefix, because the default depends on the network's name."""
         return location if SNAPSHOT in location else {"prefix": f"{self.namespace}/{self.name}"} | location
-
-    def _backups(self) -> list[Object]:
-        complete = [raw for raw in self._of_kind(labels.BACKUP_KIND) if "completedAt" in raw.get("status", {})]
-        return sorted(complete, key=lambda raw: raw["status"]["completedAt"])
 
     def _of_kind(self, kind: str) -> list[Object]:
         return [raw for raw in self.related if raw["kind"] == kind]
 
 
-def _end(raw: Object) -> TxID:
-    return TxID.parse(raw.get("status", {}).get("txID", "0.0"))
-
-
-def restore_source(destination: Object, backup: str) -> Object:
-    """Return the source from which to restore a CCFBackup. A VolumeSnapshot has the name of its CCFBackup."""
-    return {SNAPSHOT: {"name": backup}} if SNAPSHOT in destination else destination
+def is_down(status: NetworkStatus) -> bool:
+    """Return whether a network has stopped serving, as far as the operator can see."""
+    if status.phase in (Phase.RECOVERING, Phase.AWAITING_MEMBERS, Phase.BLOCKED, Phase.DELETING):
+        return True
+    return status.quorum.verdict in (Verdict.SUSPECTED, Verdict.LOST)
 
 
 async def read_original(kubectl: Kubectl, network: Object, planned: Sequence[Object]) -> Original:
@@ -90,7 +109,10 @@ async def read_original(kubectl: Kubectl, network: Object, planned: Sequence[Obj
     by_name = {(raw["kind"], raw["metadata"]["name"]): raw for raw in (*stored, *changed)}
     related = [raw for raw in by_name.values() if raw["spec"].get("network") == metadata["name"]]
     related.sort(key=lambda raw: raw["metadata"]["creationTimestamp"])
-    return Original(metadata["name"], metadata["namespace"], network["spec"], related, await kubectl.list("pvc", ""))
+    claims = await kubectl.list("pvc", "")
+    existing = await kubectl.get(f"{labels.PLURAL}.{labels.GROUP}", metadata["name"])
+    status = from_objects(existing, []).status if existing is not None else None
+    return Original(metadata["name"], metadata["namespace"], network["spec"], related, claims, status)
 
 
 async def list_if_served(kubectl: Kubectl, kind: str, selector: str) -> list[Object]:

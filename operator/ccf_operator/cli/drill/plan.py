@@ -1,82 +1,91 @@
-"""Lists the steps of a drill."""
+"""Holds what a drill will do, and prepares the parts that both kinds of drill share."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from functools import partial
 
-from ccf_operator.api.spec import RecoveryMode
+from rich.console import Console
+
+from ccf_operator.cli.cluster.connectivity import Route
 from ccf_operator.cli.cluster.kubectl import Object
+from ccf_operator.cli.drill.consortium import new_consortium
+from ccf_operator.cli.drill.dry_runs import observed_labels
 from ccf_operator.cli.drill.exercises import Exercises
-from ccf_operator.cli.drill.original import Original, restore_source
+from ccf_operator.cli.drill.guards import check_cluster
+from ccf_operator.cli.drill.inventory import Inventory, another_drill, find_drills
+from ccf_operator.cli.drill.options import DrillOptions
+from ccf_operator.cli.drill.original import Original
+from ccf_operator.cli.drill.pod_labels import selected_labels
+from ccf_operator.cli.drill.real_recoveries import real_networks, refuse_start
 from ccf_operator.cli.drill.step import Step
-from ccf_operator.cli.drill.twin import address, own_location
-from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.domain.quorum.quorum_loss import majority
+from ccf_operator.cli.drill.twin import twin_spec
+from ccf_operator.cli.new_network.options import read_constitution
 from ccf_operator.model import labels
 
-_KEYS = "Each member can test its keys with 'kubectl ccf keys check'."
+KEYS_ADVICE = "Each member can test its keys with 'kubectl ccf keys check'."
 
 
 @dataclass
 class Plan:
-    """What a drill does and does not test. `objects` are the backups and archives that it creates."""
+    """What a drill does and does not test. The steps add to `untested`, `networks` and `copies` while they run."""
 
-    steps: list[Step]
-    untested: list[str]
-    objects: list[Object] = field(default_factory=list)
     original: str | None = None
-    exercises: Exercises | None = None
+    steps: list[Step] = field(default_factory=list)
+    untested: list[str] = field(default_factory=list)
+    volumes: list[str] = field(default_factory=list)
+    """Sentences about the volumes that the drill creates."""
+    networks: list[Exercises] = field(default_factory=list)
+    """The drill's networks so far. The last is the current one."""
+    objects: list[Object] = field(default_factory=list)
+    """The backups and archives that the drill creates."""
+    copies: list[Object] = field(default_factory=list)
+    """The result for each location of `--from-backup`."""
 
 
-def plan_twin(original: Original, exercises: Exercises, prefix: str | None) -> Plan:
-    """Return the plan for an empty twin."""
-    nodes, inventory = exercises.spec["nodes"], exercises.inventory
-    steps = [
-        Step("open", "Create and open an empty twin", exercises.open),
-        Step("replace", "Replace a node", exercises.replace_node),
-    ]
-    if majority(nodes) < nodes:
-        steps.append(Step("lose-majority", "Lose a majority of the nodes", partial(exercises.lose, majority(nodes))))
-    steps.append(Step("lose-all", "Lose all nodes", partial(exercises.lose, nodes)))
-    untested = [
-        "A power cut, a lost host or zone, and a failover. The drill only deletes pods.",
-        "Your application's endpoints, and your ledger. To test the ledger, use --from-backup.",
-        f"Your constitution, members and agents. {_KEYS}",
-    ]
-    if (mode := original.spec.get("recovery", {}).get("mode")) in (RecoveryMode.MANUAL, RecoveryMode.DISABLED):
-        untested.append(f"The recovery mode {mode}. The twin recovers automatically, but your network does not.")
-    plan = Plan(steps, untested)
+async def begin_plan(
+    original: Original, inventory: Inventory, options: DrillOptions, route: Route, out: Console
+) -> Plan:
+    """Return a plan with the drill's first network and its first step. It creates nothing."""
+    spec, omitted = twin_spec(original.spec, with_secrets=options.with_secrets, is_copy=options.from_backup)
+    consortium = new_consortium()
+    constitution = read_constitution(())
+    spec["members"] = [consortium.member_spec]
+    spec["constitution"] = {"configMapRef": {"name": inventory.name}, "files": list(constitution)}
+    if options.priority_class:
+        spec["pods"]["priorityClassName"] = options.priority_class
+    omitted += await _remove_selected_labels(spec, original, inventory)
 
-    def add_copy(kind: str, what: str, spec: Object, location: Object) -> None:
-        name = f"{inventory.name}-{len(plan.objects)}"
-        own = own_location(location, name, prefix)
-        manifest = inventory.manifest(kind, name, spec=spec | {"network": inventory.name, "destination": own})
-        restore = {"source": restore_source(own, name)} | ({"archive": {}} if kind == labels.ARCHIVE_KIND else {})
-        plan.objects.append(manifest)
-        steps.append(Step(what, f"Write the {what} to {address(own)}", partial(exercises.store, manifest)))
-        title = f"Delete the twin, and restore the {what}"
-        steps.append(Step(f"restore-{what}", title, partial(exercises.restore, restore)))
-
-    for location in original.backup_locations:
-        if (modes := original.access_modes(location)) is None or "ReadWriteMany" in modes:
-            add_copy(labels.BACKUP_KIND, "backup", {}, location)
-        else:  # The twin could tie the volume to a host that the original's backups cannot use.
-            untested.append(f"Backups to {address(location)}, because the twin shares only a bound ReadWriteMany PVC.")
-    if (archive := original.archive) is not None:
-        add_copy(labels.ARCHIVE_KIND, "archive", archive["spec"], original.location_of(archive))
-    if not original.backup_locations:
-        untested.append("Backups, because the network has no CCFBackupSchedule and no complete CCFBackup.")
+    plan = Plan(original.name, networks=[Exercises(inventory, spec, consortium, route, out)])
+    config_map = inventory.manifest("ConfigMap", inventory.name, data=constitution)
+    plan.steps.append(Step("check", "Check the policies and quotas", partial(_check, plan, config_map, omitted)))
+    if omitted:
+        plan.untested.append(f"Settings that the drill omits to protect {original.name}: {', '.join(omitted)}.")
     return plan
 
 
-def plan_copy(original: Original, restore: Object, exercises: Exercises) -> Plan:
-    """Return the plan for a copy from a backup. Raises Failure rather than bind a PVC to an arbitrary host."""
-    if original.access_modes(restore["source"]) == []:
-        raise Failure(
-            Exit.NOT_FOUND, f"The PVC of {address(restore['source'])} is not bound.", "Create a backup first."
-        )
-    what = "archive" if "archive" in restore else "newest backup"
-    title = f"Recover the public ledger from the {what} in {address(restore['source'])}"
-    untested = [f"Decryption of the private ledger, because the drill uses no recovery share. {_KEYS}"]
-    return Plan([Step("recover-copy", title, exercises.recover_copy)], untested)
+async def _remove_selected_labels(spec: Object, original: Original, inventory: Inventory) -> list[str]:
+    own = spec["pods"].get("labels")
+    if not own:
+        return []
+    twin = inventory.manifest(labels.KIND, inventory.name, spec=spec)
+    observed = await observed_labels(inventory.kubectl, twin, original.name)
+    selected = selected_labels(own, observed, await inventory.kubectl.list("services,poddisruptionbudgets", ""))
+    for key in selected:
+        del own[key]
+    return [f"pods.labels.{key} (selected by {selector})" for key, selector in selected.items()]
+
+
+async def _check(plan: Plan, config_map: Object, omitted: Sequence[str]) -> str:
+    """Check that the drill may start, and create its record."""
+    exercises = plan.networks[0]
+    inventory = exercises.inventory
+    for network in await real_networks(inventory.kubectl):
+        refuse_start(network)
+    objects = [config_map, exercises.largest_network(), *plan.objects]
+    warning = await check_cluster(inventory.kubectl, objects, exercises.route, omitted)
+    await inventory.create(config_map)
+    if others := (await find_drills(inventory.kubectl)).keys() - {inventory.name}:
+        raise another_drill(min(others))
+    return warning

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from ccf_operator.cli.arguments.manifest_file import manifest_name, read_manifests
 from ccf_operator.cli.cluster.kubectl import Kubectl, Object
-from ccf_operator.cli.cluster.network import load
+from ccf_operator.cli.cluster.network import Network, load
 from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.drill.inventory import new_name
 from ccf_operator.cli.drill.original import Original, read_original
@@ -24,7 +24,7 @@ _TESTED = (labels.SCHEDULE_KIND, labels.ARCHIVE_KIND)
 async def find_original(kubectl: Kubectl, name: str | None, files: list[Path] | None) -> Original:
     """Return the network with its related objects. Raises Failure or KubectlFailed."""
     if not files:
-        found = await load(kubectl, name or "")
+        found = await _load_named(kubectl, name or "")
         return await read_original(kubectl, {"metadata": found.metadata, "spec": found.spec}, ())
     objects, namespace = read_manifests(files), await current_namespace(kubectl)
     manifest = parse_manifest(objects, manifest_name(files), namespace, enforced=kubectl.namespace is not None)
@@ -36,6 +36,15 @@ async def find_original(kubectl: Kubectl, name: str | None, files: list[Path] | 
     planned = [await _validated(kubectl, raw) for kind in _TESTED for raw in manifest.of_kind(kind, namespace).values()]
     await _report_untested(Cluster(kubectl), manifest, networks[0])
     return await read_original(kubectl, await _validated(kubectl, networks[0]), planned)
+
+
+async def _load_named(kubectl: Kubectl, name: str) -> Network:
+    try:
+        return await load(kubectl, name)
+    except Failure as failure:
+        if failure.code is Exit.NOT_FOUND:
+            failure.fix = f"If the network is gone, give its manifest with --filename. {failure.fix}"
+        raise
 
 
 async def _report_untested(cluster: Cluster, manifest: Manifest, network: Object) -> None:

@@ -18,7 +18,7 @@ from ccf_operator.cli.drill.exercises import Exercises
 from ccf_operator.cli.drill.inventory import Inventory, abandoned_drills
 from ccf_operator.cli.drill.plan import Plan
 from ccf_operator.cli.drill.step import Step
-from ccf_operator.cli.errors import Failure
+from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.preflight.findings import Result
 from ccf_operator.cli.views.support_report import collect_report, write_archive
 from ccf_operator.model.command_lines import plugin_command
@@ -61,14 +61,15 @@ class Run:
 
     def document(self) -> Object:
         """Return the result. Scripts depend on its fields."""
-        exercises = self._plan.exercises
+        copies = self._plan.copies
         return {
             "drill": self._inventory.name,
             "network": self._plan.original,
             "namespace": self._inventory.kubectl.namespace,
             "passed": all(step.result is Result.PASS for step in self.steps),
             "steps": [step.document() for step in self.steps],
-            "recovered": exercises and exercises.recovered,
+            "recovered": copies[0]["recovered"] if copies else None,
+            "copies": copies,
             "untested": self._plan.untested,
             "remaining": [item for items in self._remaining.values() for item in items],
             "report": self._report,
@@ -76,9 +77,14 @@ class Run:
 
     async def _perform_work(self, out: Console) -> None:
         for step in self._work:
-            if not await step.run(out):
-                if self._plan.exercises is not None:
-                    await self._write_report(self._plan.exercises)
+            await step.run(out)
+            if step.failure is None:
+                continue
+            if step.failure.code is Exit.NOT_NOW:  # A recovery may be waiting, so a report must not delay the cleanup.
+                return
+            if self._plan.networks and self._report is None:
+                await self._write_report(self._plan.networks[-1])
+            if step.is_needed:
                 return
 
     async def _delete_abandoned(self, earlier: dict[str, Object]) -> str:
@@ -86,7 +92,7 @@ class Run:
         return ""
 
     async def _delete_own(self) -> str:
-        await self._delete([self._inventory])
+        await self._delete([network.inventory for network in reversed(self._plan.networks)])
         return ""
 
     async def _delete(self, inventories: list[Inventory]) -> None:

@@ -22,13 +22,15 @@ class Step:
     id: str
     title: str
     perform: Callable[[], Awaitable[str]]
+    is_needed: bool = True
+    """Whether the later steps depend on this one."""
     result: Result = Result.SKIPPED
     seconds: float = 0.0
     message: str = ""
     failure: Failure | None = None
 
-    async def run(self, out: Console) -> bool:
-        """Perform the step, and return whether it passed."""
+    async def run(self, out: Console) -> None:
+        """Perform the step, and record its result."""
         with suppress(OSError, SystemExit):  # A closed terminal or pipe must not prevent the cleanup.
             out.print(Text(self.title, style="head"), soft_wrap=True)
         began = time.monotonic()
@@ -41,7 +43,6 @@ class Step:
         finally:
             self.seconds = round(time.monotonic() - began, 1)
         self.result = Result.FAILURE if self.failure else Result.PASS
-        return self.failure is None
 
     def document(self) -> Object:
         """Return the result for JSON or YAML output."""

@@ -2,20 +2,13 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from copy import deepcopy
 
-from ccf_operator.api.backup_location import PREFIX_PATTERN
 from ccf_operator.cli.cluster.kubectl import Object
-from ccf_operator.cli.drill.original import SNAPSHOT
-from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.model import labels
 
 Path = tuple[str, ...]
 
-_OPERATOR_LABELS = {labels.NAME: "ccf", labels.MANAGED_BY: labels.FIELD_MANAGER}
-_LONGEST_PREFIX = 200
 _REPLACED: Sequence[Path] = (
     ("recoveryThreshold",),
     ("deletionProtection",),
@@ -35,32 +28,34 @@ _SHARED: Sequence[Path] = (
 _NOT_IN_COPY: Sequence[Path] = (("dnsSuffix",), ("extraInterfaces",), ("recovery", "snapshotBefore"))
 
 
-def twin_spec(
-    original: Object, selecting: Sequence[Object], *, with_secrets: bool, restore: Object | None
-) -> tuple[Object, list[str]]:
-    """Return the spec, and the settings that it omits. The caller replaces the members and the constitution.
+def twin_spec(original: Object, *, with_secrets: bool, is_copy: bool) -> tuple[Object, list[str]]:
+    """Return the spec of a twin or of a copy from a backup, and the settings that it omits.
 
-    `selecting` are the namespace's Services and PodDisruptionBudgets. `restore` is set for a copy from a backup.
+    The caller replaces the members and the constitution, and removes the labels that other objects select.
     """
     spec = deepcopy(original)
     pods = spec.setdefault("pods", {})
     for path in _REPLACED:
         _remove(spec, path)
-    if restore and original.get("rollout", {}).get("allowDowngrade"):  # A newer CCF may have written the backup.
+    if is_copy and original.get("rollout", {}).get("allowDowngrade"):  # A newer CCF may have written the backup.
         spec["rollout"] = {"allowDowngrade": True}
-    paths = [*_SHARED, *(_NOT_IN_COPY if restore else ())]
-    paths += [("pods", "labels", key) for raw in selecting for key in _selected_labels(raw, pods.get("labels", {}))]
+    paths = [*_SHARED, *(_NOT_IN_COPY if is_copy else ())]
     paths += [("pods", "annotations", key) for key in pods.get("annotations", {}) if key.startswith("external-dns.")]
     omitted = [".".join(path) for path in paths if _remove(spec, path)]
     for interface in (spec.get("clientInterface", {}), *spec.get("extraInterfaces", ())):
         omitted += [f"the redirect to {target}" for target in interface.get("redirections", {}).values()]
         interface.get("redirections", {}).clear()
-    mounted = {mount["name"] for mount in pods.get("volumeMounts", ())}
     if "volumes" in pods:  # An older CRD refuses even an empty list.
-        pods["volumes"] = [volume for volume in pods["volumes"] if volume["name"] in mounted]
+        pods["volumes"] = mounted_volumes(pods)
     if not with_secrets:
         omitted += _remove_secrets(spec)
-    return spec | ({"nodes": 1, "restoreDrill": restore} if restore else {}), omitted
+    return spec | ({"nodes": 1} if is_copy else {}), omitted
+
+
+def mounted_volumes(pods: Object) -> list[Object]:
+    """Return the volumes of `spec.pods` that the CCF container mounts. The others belong to sidecars."""
+    mounted = {mount["name"] for mount in pods.get("volumeMounts", ())}
+    return [volume for volume in pods.get("volumes", ()) if volume["name"] in mounted]
 
 
 def _remove(spec: Object, path: Path) -> object:
@@ -78,43 +73,3 @@ def _remove_secrets(spec: Object) -> list[str]:
         if names:
             parent[key] = [item for item in parent[key] if item["name"] not in names]
     return [f"the Secret in {name} (see --with-secrets)" for name in (*variables, *volumes)]
-
-
-def _selected_labels(raw: Object, own: Object) -> Iterator[str]:
-    selector = raw["spec"].get("selector") or {}
-    wanted = selector if raw["kind"] == "Service" else selector.get("matchLabels", {})
-    known = own | _OPERATOR_LABELS  # A webhook can add any other label.
-    if labels.NETWORK not in wanted and all(known.get(key, value) == value for key, value in wanted.items()):
-        yield from wanted
-        yield from (term["key"] for term in selector.get("matchExpressions", ()))
-
-
-def selects_every_network(service: Object) -> bool:
-    """Return whether a Service would send the original's clients to the pods of a drill."""
-    selector = service["spec"].get("selector") or {}
-    if not selector or selector.keys() & {labels.NETWORK, labels.NODE, labels.VOLUME}:
-        return False
-    return all(key.startswith(f"{labels.GROUP}/") or _OPERATOR_LABELS.get(key) == selector[key] for key in selector)
-
-
-def own_location(location: Object, name: str, parent: str | None) -> Object:
-    """Return a location in the same storage. It is next to the original's, whose searches include longer prefixes."""
-    if SNAPSHOT in location:
-        return location
-    own = deepcopy(location) | {"prefix": f"{parent.rstrip('/')}/{name}" if parent else f"{location['prefix']}-{name}"}
-    is_valid = re.fullmatch(PREFIX_PATTERN, own["prefix"]) and len(own["prefix"]) <= _LONGEST_PREFIX
-    if not is_valid or own["prefix"].startswith(f"{location['prefix']}/"):
-        fix = f"Set --prefix to a short path outside {location['prefix']}, with letters, digits, '-', '_' and '/'."
-        raise Failure(Exit.USAGE, f"The drill cannot use the prefix {own['prefix']!r}.", fix)
-    if lock := own.get("s3", {}).get("objectLockRetention"):
-        lock["days"] = 1
-    return own
-
-
-def address(location: Object) -> str:
-    """Return a location as the backup commands write it."""
-    for kind, scheme in {"s3": "s3", "gcs": "gs", "azure": "az", "persistentVolumeClaim": "pvc"}.items():
-        if store := location.get(kind):
-            name = store.get("bucket") or store.get("container") or store["claimName"]
-            return f"{scheme}://{name}/{location['prefix']}"
-    return "a VolumeSnapshot"

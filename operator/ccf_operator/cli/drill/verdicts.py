@@ -11,10 +11,10 @@ from datetime import datetime
 from ccf_operator.api.archive import CCFArchiveStatus
 from ccf_operator.api.backup import BackupCondition, CCFBackupStatus
 from ccf_operator.api.health import HealthCondition
-from ccf_operator.api.obstacle_status import ObstacleSource
+from ccf_operator.api.obstacle_status import ObstacleReason, ObstacleSource
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import Actor
-from ccf_operator.api.restore_status import DrillResult, RestoredBackup
+from ccf_operator.api.restore_status import DrillResult, RestoredBackup, RestoreDrillStatus
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.cli.display.formatting import span
 from ccf_operator.cli.errors import Exit, Failure
@@ -36,6 +36,12 @@ def network_problem(status: NetworkStatus) -> Failure:
     may_pass = any(found.source in (ObstacleSource.SCHEDULER, ObstacleSource.STORAGE) for found in status.obstacles)
     fix = _IMAGE if status.reason == Reason.NOTHING_RECOVERED else status.next_step if needs_person else _SLOW
     return Failure(Exit.REFUSED if needs_person and not may_pass else Exit.NOT_NOW, why, fix)
+
+
+def is_first_volume_refused(status: NetworkStatus) -> bool:
+    """Return whether the storage driver has refused the volume of a new network, possibly for its size."""
+    has_failed = any(obstacle.reason == ObstacleReason.PROVISIONING_FAILED for obstacle in status.obstacles)
+    return has_failed and status.service.certificate is None
 
 
 def require_backup(status: CCFBackupStatus) -> None:
@@ -60,8 +66,8 @@ def _storage_problem(status: CCFBackupStatus | CCFArchiveStatus) -> Failure:
     return Failure(Exit.NOT_NOW, next((found.message for found in status.conditions), "Nothing is stored yet."), _SLOW)
 
 
-def recovered_copy(status: NetworkStatus, now: datetime) -> tuple[str, dict[str, object]]:
-    """Return what CCF recovered from a backup, as a sentence and as data. Raises Failure until it has."""
+def recovered_copy(status: NetworkStatus) -> RestoreDrillStatus:
+    """Return what CCF recovered from a backup. Raises Failure until it has."""
     if (drill := status.restore_drill) is None and (status.observed_generation or 0) > 0:
         raise Failure(Exit.CHECK_FAILED, "The operator does not support this drill.", "Upgrade the operator.")
     if drill is None or drill.result is DrillResult.RUNNING:
@@ -71,6 +77,11 @@ def recovered_copy(status: NetworkStatus, now: datetime) -> tuple[str, dict[str,
         if drill.backup is not None:
             fix = "The backup is intact. Check that its pod can start, and that spec.image can recover a ledger."
         raise Failure(Exit.CHECK_FAILED, drill.message or status.message, fix)
+    return drill
+
+
+def describe_copy(drill: RestoreDrillStatus, now: datetime) -> tuple[str, dict[str, object]]:
+    """Return what CCF recovered from a backup, as a sentence and as data."""
     text = f"CCF recovered the public ledger up to TxID {drill.tx_id}."
     backup = drill.backup or RestoredBackup()
     data: dict[str, object] = {"txID": str(drill.tx_id), "backup": backup.name, "warning": backup.warning}

@@ -11,6 +11,18 @@ from rich.text import Text
 from ccf_operator.cli.cluster.kubectl import Object
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import marked, print_sections, titled, write
+from ccf_operator.cli.drill.plan import Plan
+from ccf_operator.cli.drill.step import Step
+
+
+def show_plan(out: Console, heading: str, steps: Sequence[Step], plan: Plan) -> None:
+    """Print what the drill will do, what that costs, and what it leaves out."""
+    _print_list(out, heading, [step.title for step in steps])
+    if plan.volumes:
+        _print_list(
+            out, "Storage", [*plan.volumes, "With the reclaim policy Retain, the volumes remain after the drill."]
+        )
+    _print_list(out, "Not tested", plan.untested)
 
 
 def show_result(out: Console, result: Object, output: Format) -> None:
@@ -22,13 +34,13 @@ def show_result(out: Console, result: Object, output: Format) -> None:
     for step in result["steps"]:
         table.add_row(step["id"], f"{step['seconds']:.0f} s", step["result"], Text(step["message"], overflow="fold"))
     print_sections(out, titled("Results", table) if result["steps"] else "No drill has left objects here.")
-    print_list(out, "Not tested", result["untested"])
-    print_list(out, "These remain, and can cost money until you delete them", result["remaining"])
+    _print_list(out, "Not tested", result["untested"])
+    _print_list(out, "These remain, and can cost money until you delete them", result["remaining"])
     if result["report"]:
         out.print(f"Review {result['report']}, and attach it if you report a bug.", soft_wrap=True)
 
 
-def print_list(out: Console, title: str, items: Sequence[str]) -> None:
+def _print_list(out: Console, title: str, items: Sequence[str]) -> None:
     """Print a titled list, unless it is empty."""
     if items:
         print_sections(out, titled(title, *(marked("-", item) for item in items)))

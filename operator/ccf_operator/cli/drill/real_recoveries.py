@@ -1,0 +1,62 @@
+"""Gives the real recoveries in a namespace precedence over a drill."""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+
+from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource
+from ccf_operator.api.required_action import Actor
+from ccf_operator.api.status import NetworkStatus, Phase
+from ccf_operator.cli.cluster.kubectl import Kubectl
+from ccf_operator.cli.cluster.network import Network, from_objects
+from ccf_operator.cli.drill.inventory import LABEL
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.model import labels
+
+_NO_ROOM = re.compile(
+    r"Insufficient |Too many pods|exceed max volume count|enough free storage|find available persistent volumes"
+)
+"""The scheduler's reasons that deleting the drill's pods and PVCs can remove."""
+_LATER = "Run the drill again after the recovery."
+
+
+async def real_networks(kubectl: Kubectl) -> list[Network]:
+    """Return the namespace's networks, without drills and those with an unreadable status. Raises KubectlFailed."""
+    networks = []
+    for raw in await kubectl.list(f"{labels.PLURAL}.{labels.GROUP}", f"!{LABEL}"):
+        with suppress(Failure):
+            networks.append(from_objects(raw, []))
+    return networks
+
+
+def refuse_start(network: Network) -> None:
+    """Raise Failure if the network is recovering.
+
+    A recovery that waits for an administrator does not count, because that person may need to test the backups.
+    """
+    give_way(network)
+    action = network.status.required_action
+    waits_for_person = action is not None and action.actor is Actor.PERSON
+    if _is_recovering(network.status) and not waits_for_person:
+        raise Failure(Exit.NOT_NOW, f"Network {network.name} is recovering, so the drill did not start.", _LATER)
+
+
+def give_way(network: Network) -> None:
+    """Raise Failure if the network's recovery lacks something that a drill uses."""
+    if not _is_recovering(network.status):
+        return
+    for obstacle in filter(_is_lack_of_room, network.status.obstacles):
+        why = f"The drill stopped, because the recovery of network {network.name} needs its resources."
+        raise Failure(Exit.NOT_NOW, f"{why} {obstacle.object}: {obstacle.message}", _LATER)
+
+
+def _is_recovering(status: NetworkStatus) -> bool:
+    has_begun = status.attempt is not None or status.start is not None or status.promotion is not None
+    return has_begun and status.phase is not Phase.BLOCKED
+
+
+def _is_lack_of_room(obstacle: Obstacle) -> bool:
+    if obstacle.source is ObstacleSource.SCHEDULER:
+        return _NO_ROOM.search(obstacle.message) is not None
+    return obstacle.reason in (ObstacleReason.QUOTA_EXCEEDED, ObstacleReason.PROVISIONING_FAILED)

@@ -48,8 +48,8 @@ A ledger can have up to **200,000 files**. That is about **1 TB** with the defau
 frequent snapshots reaches the limit with fewer bytes. Backups and the archive fail at about 260,000 files, where a
 manifest exceeds its limit.
 
-Helpers were [measured](performance.md#many-ledger-files) with placeholder files, outside Kubernetes. No test has used
-1 TB of data, or 200,000 files with CCF or object storage.
+Helpers were [measured](../development/benchmarks.md#many-ledger-files) with placeholder files, outside Kubernetes.
+No test has used 1 TB of data, or 200,000 files with CCF or object storage.
 
 - Backup and archiver pods get a memory limit of 512Mi instead of 256Mi if the ledger is larger than 100,000 times
   `chunkSize` when they start. If a smaller ledger has over 150,000 files, set that in `spec.pods.helperResources`.

@@ -1,7 +1,7 @@
 """Compares a ledger backup with `rclone copy`: `python -m integration.backup_speed RCLONE [MEGABYTES [ROUNDS]]`.
 
 The two programs take turns to copy the same directory to the same S3 server on loopback, over TLS. Each runs in its own
-process. This is not a test. It produces the figures for docs/reference/performance.md.
+process. This is not a test. It produces the figures for docs/development/benchmarks.md.
 """
 
 from __future__ import annotations

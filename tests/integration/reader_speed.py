@@ -6,7 +6,7 @@ both as a committed file and as an open one. The result is the lowest CPU time o
 which is measured with a ledger of a few entries.
 
 A ledger of MEGABYTES is then surveyed twice, as a candidate does. This is not a test. It produces the figures for
-docs/reference/performance.md.
+docs/development/benchmarks.md.
 """
 
 from __future__ import annotations

@@ -2,8 +2,8 @@
 
 `quorum_loss` counts terminated nodes in every configuration that may be active. That count proves nothing during a
 reconfiguration in which only one of the configurations has lost its majority. Such a configuration is called dead here.
-The service is deadlocked if no survivor can ever get past a dead configuration. docs/concepts/disaster-recovery.md has
-the conditions, and CCF's side of it is in src/consensus/aft/cft.h (formerly raft.h).
+The service is deadlocked if no survivor can ever get past a dead configuration. The conditions are in
+docs/development/reconfiguration-deadlock.md, and CCF's side is in src/consensus/aft/cft.h (formerly raft.h).
 
 1. A primary needs a majority of each of its active configurations to commit an entry that follows them.
 2. A node drops a configuration only if it learns that a later one is committed, or if it rolls the configuration back.

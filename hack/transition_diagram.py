@@ -1,4 +1,4 @@
-"""This script renders the recovery transitions as a Mermaid diagram and a table, between two markers in a page.
+"""This script renders the recovery transitions as a Mermaid diagram, between two markers in a page.
 
 Run: python -m hack.transition_diagram docs/runbooks/recovery-in-progress.md
 """
@@ -42,16 +42,16 @@ def to_table() -> str:
 
 
 def refresh(page: str) -> str:
-    """Return the page with a regenerated diagram and table. Raises ValueError if a marker is missing."""
+    """Return the page with a regenerated diagram. Raises ValueError if a marker is missing."""
     before, begin, rest = page.partition(BEGIN)
     _, end, after = rest.partition(END)
     if not begin or not end:
         raise ValueError(f"The page must contain the two lines {BEGIN!r} and {END!r}.")
-    return f"{before}{BEGIN}\n\n```mermaid\n{to_mermaid()}\n```\n\n{to_table()}\n\n{END}{after}"
+    return f"{before}{BEGIN}\n\n```mermaid\n{to_mermaid()}\n```\n\n{END}{after}"
 
 
 def main(files: list[str]) -> None:
-    """Regenerate the diagram and the table in the given pages, or print them if there are none."""
+    """Regenerate the diagram in the given pages. Without pages, print it and a table of its conditions."""
     for file in files:
         Path(file).write_text(refresh(Path(file).read_text()))
     if not files:

@@ -62,7 +62,7 @@ def test_the_triage_table_matches_the_alerts() -> None:
 def test_the_agents_runbook_has_one_row_for_each_check() -> None:
     text = (RUNBOOKS / "agent-refused.md").read_text()
     table = text.partition("\n| Check |")[2].partition("\n\n")[0]
-    assert re.findall(r"^\| `(\w+)` \| .+ \| .+ \|$", table, re.MULTILINE) == list(CheckName)
+    assert re.findall(r"^\| `(\w+)` \| .+ \|$", table, re.MULTILINE) == list(CheckName)
 
 
 def test_the_agents_runbook_mentions_its_alerts() -> None:

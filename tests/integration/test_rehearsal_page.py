@@ -31,7 +31,7 @@ async def test_documented_commands_run_a_recovery_drill_without_data_loss(world:
     nodes = [one["name"] for one in world.watch.nodes(serving=True)]
     await follow("Prerequisites")
 
-    shown = await follow("Run the drill")
+    shown = await follow("Run the rehearsal")
     assert all(node in shown for node in nodes)
     assert shown.count("action: Start") == 2
     assert "members" in shown
@@ -39,6 +39,6 @@ async def test_documented_commands_run_a_recovery_drill_without_data_loss(world:
 
     await world.recovered()
     told = await follow("Check the result")
-    assert "Quarterly drill" in told
+    assert "Quarterly rehearsal" in told
     page.finish()
     await world.assert_no_data_loss()

@@ -7,7 +7,7 @@ from unittest.mock import Mock, call
 
 import pytest
 
-from ccf_operator.backup.archive import damage, live_ledger, rules
+from ccf_operator.backup.archive import auditing, live_ledger, rules
 from ccf_operator.backup.archive.archiving import OWNER_CHECK_INTERVAL
 from ccf_operator.backup.archive.auditing import AUDIT_INTERVAL
 from ccf_operator.backup.archive.claiming import claim
@@ -265,6 +265,6 @@ def test_corrupted_snapshot_that_the_volume_lacks_is_replaced_by_another(rig):
 
 @pytest.mark.parametrize("count", [1, 101, 2401, 50_000])
 def test_audits_of_a_day_cover_every_object(count):
-    shares = [damage.share(range(count), turn) for turn in range(7, 7 + 24)]
-    assert set().union(*shares) == set(range(count))
-    assert max(map(len, shares)) <= max(101, count // 20)
+    portions = [auditing.portion_to_audit(range(count), turn) for turn in range(7, 7 + 24)]
+    assert set().union(*portions) == set(range(count))
+    assert max(map(len, portions)) <= max(101, count // 20)

@@ -5,10 +5,11 @@ from __future__ import annotations
 import random
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from math import inf
+from math import ceil, inf
 from pathlib import Path
+from typing import TypeVar
 
-from ccf_operator.backup.archive.damage import damaged_files, share
+from ccf_operator.backup.archive.file_damage import damaged_files
 from ccf_operator.backup.archive.records import ArchiveDamaged
 from ccf_operator.backup.archive.shipping import Shipper
 from ccf_operator.backup.manifest import Manifest, StoredFile
@@ -20,6 +21,22 @@ from ccf_operator.stage.surveying import Say
 
 AUDIT_INTERVAL = 3600.0
 RETRY_INTERVAL = 300.0
+MAX_PORTIONS = 24
+"""The number of audits that together cover a large archive."""
+MIN_PORTION_SIZE = 100
+
+_Item = TypeVar("_Item")
+
+
+def portion_to_audit(items: Sequence[_Item], turn: int) -> Sequence[_Item]:
+    """Return the records or files that the audit with the number `turn` checks.
+
+    A portion includes the first item of the next one, so that the link between those two records is checked too.
+    """
+    size = max(MIN_PORTION_SIZE, ceil(len(items) / MAX_PORTIONS))
+    portions = max(1, ceil(len(items) / size))
+    first = (turn % portions) * size
+    return items[first : first + size + 1]
 
 
 class Auditor:
@@ -39,7 +56,7 @@ class Auditor:
             return
         self._due_at = started + RETRY_INTERVAL
         try:
-            shipper.check_records(share(shipper.needed_records, self._turn))
+            shipper.check_records(portion_to_audit(shipper.needed_records, self._turn))
             self.problem = self._audit_files(shipper, store, shipper.index) if shipper.index is not None else None
         except StoreFailed as error:
             if error.failure not in (Failure.STORE_UNREACHABLE, Failure.STORE_FAILING):
@@ -52,8 +69,8 @@ class Auditor:
         listed = store.files()
         needed = (*index.files, *shipper.indexer.chunks[len(index.chunks) :])
         suspects = [file for file in needed if file in self._damaged or not listed.has(file)]
-        self._damaged = set(damaged_files(store, suspects, allowance=inf))
-        if self._repair(store, share(index.files, self._turn)):
+        self._damaged = set(damaged_files(store, suspects, download_limit=inf))
+        if self._repair(store, portion_to_audit(index.files, self._turn)):
             self._repair(store, index.files)  # A lifecycle rule affects many files.
         if self._damaged.intersection(shipper.indexer.snapshots):
             shipper.indexer.snapshots = ()  # The archiver then uploads another one.

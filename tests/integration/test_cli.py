@@ -28,7 +28,7 @@ from ccf_operator.cli.arguments.key_files import config_directory
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.errors import Exit
-from ccf_operator.cli.sessions.service_record import record_file
+from ccf_operator.cli.sessions.record_files import record_file
 from ccf_operator.member import agent_state
 from ccf_operator.member.findings import CheckName
 from ccf_operator.member.records import Identity, Witnessed

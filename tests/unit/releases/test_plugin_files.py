@@ -13,7 +13,7 @@ from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.drill import inventory
 from ccf_operator.cli.sessions.knowledge import read_agent_state
-from ccf_operator.cli.sessions.service_record import record_file
+from ccf_operator.cli.sessions.record_files import record_file
 from ccf_operator.member import agent_state
 from members import generate_member
 from unit.cli.kubectl_stub import stub

@@ -35,7 +35,7 @@ from ccf_operator.cli.governance.identity import load_certificate
 from ccf_operator.cli.governance.offline_signing import write_new
 from ccf_operator.cli.governance.policy_check import PolicyCheck
 from ccf_operator.cli.governance.recoverability import recoverability
-from ccf_operator.cli.sessions.service_record import forget_record
+from ccf_operator.cli.sessions.record_files import forget_record
 from ccf_operator.cli.views import governance_view
 from ccf_operator.model.command_lines import shell_words
 

@@ -28,7 +28,8 @@ from ccf_operator.cli.new_network import applying
 from ccf_operator.cli.new_network.blueprint import MANIFEST, Blueprint, network_manifest
 from ccf_operator.cli.new_network.directory import with_keys, write_directory
 from ccf_operator.cli.new_network.options import NetworkOptions, read_blueprint
-from ccf_operator.cli.sessions.service_record import forget_record, warning_if_not_recorded
+from ccf_operator.cli.sessions.record_files import forget_record
+from ccf_operator.cli.sessions.service_record import warning_if_not_recorded
 from ccf_operator.model.command_lines import kubectl_command, plugin_command
 
 NewName = Annotated[str, typer.Argument(metavar="NETWORK", help="Name of the new CCFNetwork.")]

@@ -27,7 +27,8 @@ from ccf_operator.cli.governance.proposal_messages import opens_service, recheck
 from ccf_operator.cli.governance.signing import SigningResult, document
 from ccf_operator.cli.sessions.knowledge import load_knowledge
 from ccf_operator.cli.sessions.member_checks import require_reserved_share, with_opening_checks
-from ccf_operator.cli.sessions.service_record import remember, with_record
+from ccf_operator.cli.sessions.record_comparison import with_record
+from ccf_operator.cli.sessions.service_record import remember
 from ccf_operator.cli.sessions.session import Session
 
 Show = Callable[[Console, Session], None]

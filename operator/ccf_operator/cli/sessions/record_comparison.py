@@ -1,0 +1,98 @@
+"""Compares a service with the member's record of it, before the member signs.
+
+The member did not ask for this record, so a difference from it or a problem with its file is only ever a warning.
+Some warnings also set `Knowledge.record_problem`, which keeps `service_record` from overwriting the evidence.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from ccf_operator.cli.arguments.target import Target
+from ccf_operator.cli.sessions.record_files import RECORD_ERRORS, latest_record, record_file
+from ccf_operator.cli.sessions.service import Check, ServiceFinding
+from ccf_operator.cli.sessions.session import Session
+from ccf_operator.member import checks, reading
+from ccf_operator.member.errors import AccessError
+from ccf_operator.member.findings import Result
+from ccf_operator.member.ledger_checks import why_not_continued
+from ccf_operator.member.records import ServiceView, Witnessed
+
+
+async def with_record(target: Target, session: Session) -> Session:
+    """Add the record to the member's knowledge if the service continues it, and warn about any difference."""
+    how_to_forget = f"To delete the record, run: {target.command('forget-service')}"
+    last_open_key = session.expected.recovered_from or session.expected.key
+    try:
+        record = latest_record(await record_file(target), default_key=last_open_key)
+    except RECORD_ERRORS:
+        problem = f"Your record of this service is unreadable, or from a newer plugin. {how_to_forget}"
+        return _with_record_problem(session, problem)
+    if record is None:
+        return session
+
+    try:
+        view = await _read_service(session, record)
+    except AccessError as error:
+        return _with_record_problem(session, f"The plugin cannot compare the service with your record: {error}")
+    return _compare(session, view, record, how_to_forget)
+
+
+async def _read_service(session: Session, record: Witnessed) -> ServiceView:
+    """Read the state of the service, including whether it has the recorded transaction."""
+    tx_ids = [record.tx_id] if record.tx_id is not None else []
+    async with session.access.connected(session.expected.key) as connection:
+        return await reading.read_view(connection, tx_ids)
+
+
+def _compare(session: Session, view: ServiceView, record: Witnessed, how_to_forget: str) -> Session:
+    if evidence := why_not_continued(view, record):
+        problem = f"This service does not continue the one that you last governed. {evidence}"
+        if _member_named_a_replacement(session, record):
+            return _with_warning(session, f"{problem} Your --known-service or --witness file replaces that record.")
+        return _with_record_problem(session, f"{problem} Ask the other members why. {how_to_forget}")
+
+    if warning := _new_key_warning(session, record):
+        session = _with_warning(session, warning)
+    if warning := _governance_warning(session, view, record):
+        session = _with_warning(session, warning)
+    return replace(session, known=replace(session.known, record=record))
+
+
+def _member_named_a_replacement(session: Session, record: Witnessed) -> bool:
+    """Return whether --known-service or --witness names this service, and the record describes another."""
+    if record.identity.key == session.expected.key:  # Naming a service does not excuse its loss of a transaction.
+        return False
+    named = session.known.witnessed
+    return named is not None and named.identity.key == session.expected.key
+
+
+def _new_key_warning(session: Session, record: Witnessed) -> str | None:
+    """Warn about a recovery that finished since the record. A fork can also name the same predecessor."""
+    if session.known.witnessed is not None:  # The key is checked against the member's own file instead.
+        return None
+    if record.identity.key in (session.expected.key, session.expected.recovered_from):
+        return None
+    return (
+        f"The service was recovered and has a new key ({session.expected.key[:8]}…). "
+        "Unless you voted for that key, compare it with the other members."
+    )
+
+
+def _governance_warning(session: Session, view: ServiceView, record: Witnessed) -> str | None:
+    if session.known.agent is not None:  # The state of the member's agent takes precedence over the record.
+        return None
+    if session.expected.recovered_from is not None:  # During a recovery, `member_checks` compares the governance.
+        return None
+    finding = checks.check_governance(view.governance, record.governance)
+    if finding.result is Result.FAILED:
+        return f"Governance has changed since your last command. {finding.message}"
+    return None
+
+
+def _with_warning(session: Session, message: str) -> Session:
+    return replace(session, checks=(*session.checks, Check(ServiceFinding.DOUBT, message)))
+
+
+def _with_record_problem(session: Session, problem: str) -> Session:
+    return replace(_with_warning(session, problem), known=replace(session.known, record_problem=problem))

@@ -10,7 +10,7 @@ import pytest
 
 from ccf_operator.ccf.governance import messages
 from ccf_operator.cli.app import run
-from ccf_operator.cli.commands.changes import DeployApp
+from ccf_operator.cli.changes.application import DeployApp
 from ccf_operator.cli.errors import Exit
 from ccf_operator.cli.governance import proposal_messages
 from ccf_operator.cli.governance.proposal_file import check_prepared, read_proposal

@@ -29,6 +29,7 @@ from ccf_operator.cli.arguments.options import (
 )
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.arguments.user_files import refusing_bad_input
+from ccf_operator.cli.changes.change import Arguments
 from ccf_operator.cli.cluster.connectivity import Route
 from ccf_operator.cli.commands import changes
 from ccf_operator.cli.commands.members import Choice, Days, ProposalFile, ProposalId
@@ -185,7 +186,7 @@ async def submit_share(
 
 async def _prepare_change(
     target: Target,
-    arguments: changes.Arguments,
+    arguments: Arguments,
     preparing: PreparingOptions,
     service: ServiceOptions,
     attesting: AttestationOptions,

@@ -20,31 +20,32 @@ _COMPLETION = ("--install-completion", "--show-completion")
 _CLUSTER_FLAGS = ("--namespace", "-n", "--context", "--kubeconfig")
 
 GROUPS = {
-    "Get started": {
+    "For platform engineers": {
         "init": LazyCommand("new_network:init", "Write the files of a new network, ready for Git."),
         "create": LazyCommand("new_network:create", "Create and open a development network."),
-        "call": LazyCommand("call:call", "Send a request to the application as a user."),
-    },
-    "Observe": {
-        "status": LazyCommand("status:status", "Show the state of a network and what to do next."),
         "check": LazyCommand("check:check", "Check whether a recovery would work in this cluster."),
-        "logs": LazyCommand("report:logs", "Print the logs of a network's nodes."),
-        "cert": LazyCommand("identity:cert", "Print the service certificate (PEM) that clients trust."),
+        "drill": LazyCommand("drill:drill", "Test a recovery without touching your network."),
+        "backup": LazyCommand("backups:backup", "Back up the ledger of a network."),
+        "verify-backup": LazyCommand("backups:verify_backup", "Verify that a backup is still intact."),
+        "rollout": LazyCommand("rollout:rollout", "Inspect and control the rolling replacement of nodes."),
+        "switchover": LazyCommand("sites:switchover", "Move a healthy network to its standby without loss."),
         "certificates": LazyCommand("certificates:certificates", "Show when certificates expire and who renews them."),
-        "report": LazyCommand("report:report", "Collect diagnostics for a bug report in one archive."),
+        "policy": LazyCommand("policy:policy", "Prepare the security policy of a confidential network."),
+        "constitution": LazyCommand("constitution:constitution", "Test a constitution before you use it."),
         "version": LazyCommand("version:version", "Show the versions of the plugin and the operator."),
     },
-    "Recover": {
+    "For the person on call": {
+        "status": LazyCommand("status:status", "Show the state of a network and what to do next."),
+        "logs": LazyCommand("report:logs", "Print the logs of a network's nodes."),
         "recovery": LazyCommand("recovery:recovery", "Inspect and control disaster recovery."),
-        "drill": LazyCommand("drill:drill", "Test a recovery without touching your network."),
+        "replace": LazyCommand("rollout:replace", "Replace one node with a new node."),
         "failover": LazyCommand("sites:failover", "Take the archive over from a lost cluster."),
-        "switchover": LazyCommand("sites:switchover", "Move a healthy network to its standby without loss."),
+        "backups": LazyCommand("backups:backups", "List the backups in the namespace or at a storage location."),
+        "restore": LazyCommand("backups:restore", "Create a network from a backup."),
         "timeline": LazyCommand("timeline:timeline", "Show how long each step of a recovery took."),
-        "reopen": LazyCommand("reopen:reopen", "Vote for a recovered service and submit your share."),
-        "submit-share": LazyCommand("members:submit_share", "Submit your recovery share."),
-        "share": LazyCommand("members:fetch_share", "Download your encrypted recovery share to a file."),
+        "report": LazyCommand("report:report", "Collect diagnostics for a bug report in one archive."),
     },
-    "Govern": {
+    "For consortium members": {
         "keys": LazyCommand("keys:keys", "Save the paths of your key files, and test your keys."),
         "members": LazyCommand("members:members", "List the members and check that they can recover."),
         "attestation": LazyCommand("attestation:attestation", "Verify the attestation reports of the nodes."),
@@ -62,21 +63,18 @@ GROUPS = {
         "prepare": LazyCommand("external:prepare", "Prepare a message for signing with an HSM or a key vault."),
         "finish": LazyCommand("external:finish", "Send a prepared message with its signature."),
         "forget-service": LazyCommand("members:forget_service", "Delete your record of a service."),
-        "policy": LazyCommand("policy:policy", "Prepare the security policy of a confidential network."),
-        "constitution": LazyCommand("constitution:constitution", "Test a constitution before you use it."),
     },
-    "Back up": {
-        "backup": LazyCommand("backups:backup", "Back up the ledger of a network."),
-        "backups": LazyCommand("backups:backups", "List the backups in the namespace or at a storage location."),
-        "verify-backup": LazyCommand("backups:verify_backup", "Verify that a backup is still intact."),
-        "restore": LazyCommand("backups:restore", "Create a network from a backup."),
+    "For consortium members during a recovery": {
+        "reopen": LazyCommand("reopen:reopen", "Vote for a recovered service and submit your share."),
+        "submit-share": LazyCommand("members:submit_share", "Submit your recovery share."),
+        "share": LazyCommand("members:fetch_share", "Download your encrypted recovery share to a file."),
     },
-    "Roll out": {
-        "rollout": LazyCommand("rollout:rollout", "Inspect and control the rolling replacement of nodes."),
-        "replace": LazyCommand("rollout:replace", "Replace one node with a new node."),
+    "For application users": {
+        "cert": LazyCommand("identity:cert", "Print the service certificate (PEM) that clients trust."),
+        "call": LazyCommand("call:call", "Send a request to the application as a user."),
     },
 }
-"""The commands, under the headings that `--help` and the reference page show."""
+"""The commands, each under the role that uses it most. `--help` and the reference page show these headings."""
 COMMANDS = {name: command for group in GROUPS.values() for name, command in group.items()}
 
 

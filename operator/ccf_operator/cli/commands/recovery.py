@@ -93,8 +93,20 @@ def _backup_fields(network: Network) -> dict[str, Any]:
 async def approve(kubectl: Kubectl, name: NetworkName, deciding: DecidingOptions) -> None:
     """Approve a recovery and accept any possible data loss.
 
-    The operator recovers the best available ledger. In Manual mode, a recovery needs approval even if no data is
-    missing.
+    At worst, you permanently lose committed transactions, or fork the ledger so that two services accept writes. The
+    operator cannot merge them. Run 'recovery plan' first. The effect depends on the reason in the network's status.
+
+    With ApprovalRequired, the operator recovers the best available ledger. You lose every transaction that it lacks,
+    and the service can reuse those TxIDs. The ledger forks if a standby has taken over, or if the original of a
+    restored network runs or recovers too. In Manual mode, a recovery needs approval even if no data is missing.
+
+    With MayHaveOpened, you discard everything that the service of an earlier attempt may have committed.
+
+    With TwoServices, the operator keeps the recovered service and stops the old one. You lose the transactions that
+    only the old service committed.
+
+    With ArchiveUnreachable, you confirm that no other site was promoted, and the recovery continues without a claim on
+    the archive. If another site has taken over, the ledger forks.
     """
     await _decide(kubectl, name, lambda network: decisions.approve_decision(network, deciding.reason), deciding)
 
@@ -132,9 +144,21 @@ async def start(kubectl: Kubectl, name: NetworkName, deciding: DecidingOptions) 
 async def abort(kubectl: Kubectl, name: NetworkName, deciding: DecidingOptions) -> None:
     """Abort the current attempt and pause recovery.
 
-    No new attempt starts until you run 'resume'. The surviving ledgers are not changed. The command also cancels a
-    recovery that you started, if the operator has not begun to terminate the nodes, and a failover that has not
-    claimed the archive.
+    At worst, you permanently lose committed transactions. If the reason in the network's status is TwoServices, the
+    operator keeps the old service and discards the recovered one, even if clients use it. You lose the transactions
+    that only the recovered service committed. Run 'recovery plan' first.
+
+    Otherwise, the surviving ledgers are not changed, but the outage continues. No new attempt starts until you run
+    'resume' or 'start'. The operator refuses to abort if the members may have accepted the recovered service.
+
+    After an abort, the operator forgets that it saw CCF nodes running on deleted or out-of-service Kubernetes nodes.
+    Stop those CCF nodes before you resume, or the next attempt can fork the ledger.
+
+    The command also cancels a recovery that you started, if the operator has not begun to terminate the nodes. If you
+    abort a switchover later than that, this site recovers the service, unless the handover has reached the archive.
+
+    The command cancels a failover only if it has not claimed the archive. Keep the other site fenced until this site's
+    role is Standby again, or the ledger can fork.
     """
     await _decide(kubectl, name, lambda network: decisions.abort_decision(network, deciding.reason), deciding)
 

@@ -36,7 +36,7 @@ class _Trusting:
 class FollowingClient:
     """Sends requests to a service whose certificates are in a file that changes.
 
-    `patience` is how long, in seconds, a request waits for a file that knows the service: the kubelet may take a minute
+    `patience` is how long, in seconds, a request waits for a file that knows the service: the kubelet may take 90 s
     and more to show what the operator has written.
     """
 

@@ -252,8 +252,8 @@ class Recovery(ApiModel):
     mode: RecoveryMode = Field(
         default=RecoveryMode.AUTOMATIC,
         description="What the operator does when the loss of quorum is proven. Automatic: recover the service, and "
-        "require approval only if data may be lost. Manual: prepare the recovery, and always require approval. "
-        "Disabled: only report the loss.",
+        "require approval only if data may be lost and `standingApproval` does not cover that. Manual: prepare the "
+        "recovery, and always require approval. Disabled: only report the loss.",
     )
     quorum_loss_window: Duration = Field(
         default=Duration("30s"),

@@ -78,7 +78,7 @@ EXAMPLES: dict[str, dict[str, str]] = {
     },
     "recovery pin": {"Recover from a specific volume": "recovery pin bank bank-ledger-0f1e2-1"},
     "recovery exclude": {"Skip a volume that is out of date": "recovery exclude bank bank-ledger-0f1e2-2"},
-    "recovery start": {"Stop the service and recover it as a drill": 'recovery start bank --reason "Quarterly drill"'},
+    "recovery start": {"Stop the service to rehearse a recovery": 'recovery start bank --reason "Rehearsal"'},
     "recovery abort": {"Pause while you look for a missing disk": 'recovery abort bank --reason "Restoring a disk"'},
     "recovery resume": {"Allow a new attempt": "recovery resume bank"},
     "recovery adopt": {"Recover from the volumes of a deleted network or a restored backup": "recovery adopt bank"},

@@ -216,3 +216,28 @@ def test_recovery_on_6_0_uses_only_settings_that_6_0_supports(
     ctx.status.fallback = find_fallback(ctx)
     assert ctx.node_spec == spec(image="ccf:6", ccfVersion=None, **used)
     assert reason(ctx.status.active_fallback) is why
+
+
+SIDECAR = {"pods": {"sidecars": [{"name": "proxy", "image": "proxy:1"}]}}
+
+
+@pytest.mark.parametrize(
+    ("stored", "failure", "image", "used"),
+    [
+        pytest.param({}, None, "ccf:7", {}, id="trying without the sidecar"),
+        pytest.param(SIDECAR, None, "ccf:7", SIDECAR, id="trying with the sidecar"),
+        pytest.param(SIDECAR, FallbackFailure.GIVES_UP, "ccf:8", SIDECAR, id="failed with the sidecar"),
+    ],
+)
+def test_stored_fallback_keeps_its_place_among_the_specs_to_try(
+    stored: dict[str, Any], failure: FallbackFailure | None, image: str, used: dict[str, Any]
+) -> None:
+    ran = spec(image="ccf:7", ccfVersion=None)
+    current = CurrentRevision(
+        image=ran.image, command=ran.command, digest=revision_digest(ran), settings=revision_settings(ran)
+    )
+    settings = revision_settings(spec(image="ccf:8", ccfVersion=None, **stored))
+    known = network(current_revision=current, fallback=previous_fallback(settings=settings, failure=failure))
+    ctx = context(known, spec=spec(image="ccf:8", ccfVersion=None, **SIDECAR))
+    ctx.status.fallback = find_fallback(ctx)
+    assert ctx.node_spec == spec(image=image, ccfVersion=None, **used)

@@ -79,25 +79,34 @@ def prove_node_termination(
     observed the network without a gap, or None if that is unknown. A node can start unobserved during a gap, so the
     proof is marked `unseen` if there was a gap after the node was planned.
     """
-    machine_proof = _machine_is_gone(_where(record.machine, pod), machines, now)
-    ended = _reported(record.machine, pod, machines, now)
-    if ended is not None and record.own_vm:
-        ended = ended.model_copy(update={"disk_kept": False})  # The write cache was in the pod's VM.
-    if ended is not None and ended.evidence is TerminationEvidence.NEVER_STARTED and has_run(record):
-        # It has run before, and the container runtime failed to start it again.
-        ended = ended.model_copy(update={"evidence": TerminationEvidence.CONTAINER_TERMINATED})
     if pod is None and _was_removed_unscheduled(record):
         return Ended(evidence=TerminationEvidence.NEVER_STARTED, at=now, never_ran=NeverRan.NEVER_BOUND, unseen=True)
-    if ended is not None or pod is None or has_run(record):
-        return ended or machine_proof
-    ended = _staging_failed(pod, now) or _never_bound(pod, now) or _rejected(pod, now)
-    if ended is None:
+    if (reported := _reported(record.machine, pod, machines, now)) is not None:
+        return _corrected_by_record(reported, record)
+    machine_proof = _machine_is_gone(_where(record.machine, pod), machines, now)
+    if pod is None or has_run(record):
         return machine_proof
-    had_gap = not is_watched_throughout(record, watched_since)
-    waited = machine_proof is None and _was_stopped_waiting(record) and _is_reported_waiting(pod)
-    only_staged = pod.is_staging and ended.never_ran is not NeverRan.STAGE_FAILED
-    ended = ended.model_copy(update={"unseen": had_gap and _may_hide_a_start(ended) and not (waited or only_staged)})
-    return machine_proof if ended.unseen and machine_proof is not None else ended
+
+    never_started = _staging_failed(pod, now) or _never_bound(pod, now) or _rejected(pod, now)
+    if never_started is None:
+        return machine_proof
+    if is_watched_throughout(record, watched_since) or not _may_hide_a_start(never_started, pod):
+        return never_started
+    if machine_proof is not None:
+        return machine_proof  # This proof holds even if the node ran during the gap.
+    if _was_stopped_waiting(record) and _is_reported_waiting(pod):
+        return never_started
+    return never_started.model_copy(update={"unseen": True})
+
+
+def _corrected_by_record(reported: Ended, record: NodeRecord) -> Ended:
+    """Return the kubelet's report of a termination, corrected by what the operator knows about the node."""
+    if record.own_vm:
+        reported = reported.model_copy(update={"disk_kept": False})  # The write cache was in the pod's VM.
+    if reported.evidence is TerminationEvidence.NEVER_STARTED and has_run(record):
+        # It has run before, and the container runtime failed to start it again.
+        reported = reported.model_copy(update={"evidence": TerminationEvidence.CONTAINER_TERMINATED})
+    return reported
 
 
 def is_watched_throughout(record: NodeRecord, watched_since: datetime | None) -> bool:
@@ -272,7 +281,7 @@ def _may_be_running(pod: PodView) -> bool:
     return pod.ccf.running or pod.ccf.started_at is not None or pod.stage.running
 
 
-def _may_hide_a_start(ended: Ended) -> bool:
+def _may_hide_a_start(ended: Ended, pod: PodView) -> bool:
     """Return whether this evidence that a node never started could also come from a node that ran unobserved.
 
     A pod that ran and was later rejected by the kubelet looks like a pod that was rejected from the start. A pod that
@@ -280,6 +289,8 @@ def _may_hide_a_start(ended: Ended) -> bool:
     """
     if ended.never_ran is NeverRan.STAGE_FAILED:
         return ended.exit_code in _CLAIMED
+    if pod.is_staging:
+        return False  # A staging pod never runs CCF.
     return ended.never_ran is not NeverRan.NEVER_BOUND
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from datetime import datetime
 
 from ccf_operator.api.event_reasons import EventReason
-from ccf_operator.api.node_status import NodeRecord, PodState
+from ccf_operator.api.node_status import Ended, NodeRecord, PodState
 from ccf_operator.api.spec import Recovery
 from ccf_operator.domain import staging_pods
 from ccf_operator.domain.draft import Draft
@@ -104,41 +104,59 @@ def _update_termination(draft: Draft, record: NodeRecord) -> None:
     Some proofs rest only on a declaration that the Kubernetes node is out of service or deleted. Such a proof does not
     count if the CCF node still responds.
     """
-    observation, pod = draft.observation, draft.pod(record)
-    answers = observation.answers.get(record.name)
-    responds = answers is not None and answers.reached and pod is not None
-    if record.name in observation.responding_without_pod:
-        responds, record.alive_evidence = True, f"Node {record.name} responded at {record.pod_ip} with its own key."
-    if responds and record.machine is not None and record.machine.uid is not None:
-        record.machine = machine_of_live_node(record.machine, observation.machines)
-    before = record.ended
+    observation, before = draft.observation, record.ended
+    responds = _responds(draft, record)
+    if responds:
+        _record_response(draft, record)
     if before is not None and responds and before.evidence in MACHINE_EVIDENCE:
-        record.ended = None
-        draft.add(
-            Event(
-                EventReason.NODE_RETURNED,
-                f"Node {record.name} responds, so the evidence of its termination was wrong: {before.reason}",
-                warning=True,
-            )
-        )
+        _revoke_termination(draft, record, before)
         return
     if is_disproved(record):
         record.ended = None
     elif before is not None and not may_have_run_unseen(before):
-        return
-    ended = prove_node_termination(record, pod, observation.machines, draft.now, observation.watched_since)
-    is_indirect = ended is not None and ended.evidence in MACHINE_EVIDENCE
-    if not is_indirect:
-        record.alive_evidence = None  # If its Kubernetes node is declared lost later, that counts as proof again.
-    elif record.alive_evidence is not None:
+        return  # The recorded proof needs no confirmation.
+
+    pod = draft.pod(record)
+    proof = prove_node_termination(record, pod, observation.machines, draft.now, observation.watched_since)
+    is_only_declared = proof is not None and proof.evidence in MACHINE_EVIDENCE
+    if is_only_declared and record.alive_evidence is not None:
         record.note = record.alive_evidence
         return
-    if ended is None or (responds and is_indirect) or (before is not None and ended.evidence is before.evidence):
-        return  # There is no new proof.
-    if has_unfinished_staging_pod(draft, record):
+    if is_only_declared and responds:
         return
+    record.alive_evidence = None  # If its Kubernetes node is declared lost later, that counts as proof again.
+    if proof is not None and _is_new_proof(proof, before) and not has_unfinished_staging_pod(draft, record):
+        _record_termination(draft, record, proof, before)
+
+
+def _responds(draft: Draft, record: NodeRecord) -> bool:
+    if record.name in draft.observation.responding_without_pod:
+        return True
+    answers = draft.observation.answers.get(record.name)
+    return answers is not None and answers.reached and draft.pod(record) is not None
+
+
+def _record_response(draft: Draft, record: NodeRecord) -> None:
+    """Record what a response proves: that the node runs even if its pod is gone, and that its host still exists."""
+    if record.name in draft.observation.responding_without_pod:
+        record.alive_evidence = f"Node {record.name} responded at {record.pod_ip} with its own key."
+    if record.machine is not None and record.machine.uid is not None:
+        record.machine = machine_of_live_node(record.machine, draft.observation.machines)
+
+
+def _revoke_termination(draft: Draft, record: NodeRecord, wrong: Ended) -> None:
+    record.ended = None
+    message = f"Node {record.name} responds, so the evidence of its termination was wrong: {wrong.reason}"
+    draft.add(Event(EventReason.NODE_RETURNED, message, warning=True))
+
+
+def _is_new_proof(proof: Ended, before: Ended | None) -> bool:
+    return before is None or proof.evidence is not before.evidence
+
+
+def _record_termination(draft: Draft, record: NodeRecord, proof: Ended, before: Ended | None) -> None:
     disruption = disruption_of(record, draft.pod(record)) or (before.disruption if before is not None else None)
-    ended = ended.model_copy(update={"disruption": disruption})
+    ended = proof.model_copy(update={"disruption": disruption})
     record.ended, record.serving = ended, False
     message = f"Node {record.name} has terminated ({describe_termination(ended)})."
     draft.add(Event(EventReason.NODE_ENDED, message, warning=record.stop is None))

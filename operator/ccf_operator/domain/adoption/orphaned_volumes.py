@@ -205,30 +205,42 @@ def adoption_of(
 ) -> AdoptVolumes:
     """Return the adoption of these PVCs, with their annotations by name, to recover the service with this key."""
     of_service = {name: known for name, known in annotated.items() if known.service_key == key}
-    node_volumes = _node_volumes(of_service)
-    backups = {it.name: backup for it in claims if it.name in of_service and (backup := backup_on(context, it))}
-    adopted = Adopted(
-        decision=decision,
-        at=context.now,
-        network_uids=sorted({known.network_uid for known in annotated.values() if known.network_uid is not None}),
-        node_volumes=node_volumes,
-        backups=backups or None,
-        restore_digest=restore_digest(context.spec) if backups else None,
-        disks_kept=sorted(node for node, name in node_volumes.items() if _has_all_writes(context, of_service[name])),
-        write_risks={node: risk for node, name in node_volumes.items() if (risk := of_service[name].write_risk)}
-        or None,
-    )
+    network_uids = sorted({known.network_uid for known in annotated.values() if known.network_uid is not None})
     given = {volume.name: volume.next_generation for volume in context.status.volumes}
     newest = max(of_service.values(), key=lambda known: known.configuration.seqno if known.configuration else -1)
     deleted = {known.network_uid for known in of_service.values() if known.network_deleted}
     return AdoptVolumes(
-        inherited_from=[uid for uid in adopted.network_uids if uid in deleted],
+        inherited_from=[uid for uid in network_uids if uid in deleted],
         newest=newest.model_copy(deep=True),
         first_public_key=annotated_first_key(key, of_service.values()),
         high_water_mark=annotated_high_water_mark(key, of_service.values(), context.now),
         volumes=[_record(claim, annotated.get(claim.name), given.get(claim.name, 0)) for claim in claims],
-        adopted=adopted,
+        adopted=_origin_of_ledgers(context, decision, network_uids, claims, of_service),
         counters=counters_above_all_seen(context),
+    )
+
+
+def _origin_of_ledgers(
+    context: ReadOnlyContext,
+    decision: str,
+    network_uids: list[str],
+    claims: list[ClaimView],
+    of_service: dict[str, VolumeAnnotation],
+) -> Adopted:
+    """Return `status.adopted`: the node or backup that each ledger comes from, and whether it may lack writes."""
+    node_volumes = _node_volumes(of_service)
+    by_node = {node: of_service[volume] for node, volume in node_volumes.items()}
+    write_risks = {node: known.write_risk for node, known in by_node.items() if known.write_risk}
+    backups = {it.name: backup for it in claims if it.name in of_service and (backup := backup_on(context, it))}
+    return Adopted(
+        decision=decision,
+        at=context.now,
+        network_uids=network_uids,
+        node_volumes=node_volumes,
+        backups=backups or None,
+        restore_digest=restore_digest(context.spec) if backups else None,
+        disks_kept=sorted(node for node, known in by_node.items() if _has_all_writes(context, known)),
+        write_risks=write_risks or None,
     )
 
 

@@ -10,6 +10,7 @@ marks the annotation as not final, because the members may open the recovered se
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import dataclass
 
 from ccf_operator.api.node_status import Machine, NodeRecord, TerminationEvidence
 from ccf_operator.api.restore_status import WriteRisk
@@ -23,6 +24,16 @@ from ccf_operator.domain.nodes.durability import may_be_in_page_cache
 from ccf_operator.domain.observation import annotation_on
 from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.recovery.data_loss.assessment import may_commit_before_writing
+
+
+@dataclass(frozen=True)
+class _LastWriter:
+    """What an annotation records about the node that last wrote a ledger. The defaults describe an unknown node."""
+
+    node_id: str | None = None
+    disk_kept: bool = False
+    cached_on: Machine | None = None
+    write_risk: WriteRisk | None = None
 
 
 def annotation_changes(context: ReadOnlyContext) -> Iterator[AnnotateClaim]:
@@ -71,8 +82,7 @@ def annotation_of(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnot
     known = _current_annotation(context, volume)
     if known is not None and (known.lineage, known.service_key) != (volume.lineage, volume.service):
         known = None
-    writers = (it for it in status.nodes_on_volume(volume.name) if it.generation == volume.lineage[-1])
-    writer = next(writers, None)
+    writer = _last_writer(status, volume, known)
     current = status.configuration
     return VolumeAnnotation(
         network_uid=context.uid,
@@ -86,15 +96,25 @@ def annotation_of(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnot
         service_key=service.public_key,
         first_service_key=service.first_public_key,
         recovery_count=service.recovery_count,
-        node_id=writer.node_id if writer is not None else known.node_id if known is not None else None,
-        disk_kept=_disk_kept(status, writer) if writer is not None else known is not None and known.disk_kept,
-        cached_on=_cached_on(writer) if writer is not None else known.cached_on if known is not None else None,
-        write_risk=_write_risk(writer) if writer is not None else known.write_risk if known is not None else None,
+        node_id=writer.node_id,
+        disk_kept=writer.disk_kept,
+        cached_on=writer.cached_on,
+        write_risk=writer.write_risk,
         configuration=current if current is not None and current.service == service.public_key else None,
         versions=service.versions,
         high_water_mark=mark.tx_id if mark is not None and mark.service == service.public_key else None,
         backup=known.backup if known is not None else None,
     )
+
+
+def _last_writer(status: NetworkStatus, volume: VolumeRecord, known: VolumeAnnotation | None) -> _LastWriter:
+    """Describe the last writer from its record. Once that is gone, keep what the `known` annotation has."""
+    for record in status.nodes_on_volume(volume.name):
+        if record.generation == volume.lineage[-1]:
+            return _LastWriter(record.node_id, _disk_kept(status, record), _cached_on(record), _write_risk(record))
+    if known is not None:
+        return _LastWriter(known.node_id, known.disk_kept, known.cached_on, known.write_risk)
+    return _LastWriter()
 
 
 def _write_risk(record: NodeRecord) -> WriteRisk | None:

@@ -19,7 +19,7 @@ from ccf_operator.domain.cluster.used_numbers import GAP
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import AnnotateClaim, Effect, ScanVolume
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_changes, own_pod
-from ccf_operator.domain.helper_pods.outcome import Outcome, State, classify
+from ccf_operator.domain.helper_pods.outcome import State, classify
 from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.nodes.pod_progress import reads_no_further, update_read_progress
 from ccf_operator.domain.nodes.termination import prove_pod_termination
@@ -27,6 +27,7 @@ from ccf_operator.domain.observation import (
     ClaimView,
     Observation,
     PodView,
+    Terminated,
     annotation_on,
     only_reads,
     scanner_name,
@@ -141,30 +142,48 @@ def scan_failure(
         return "The PVC is being deleted."
     if newer := newer_format(context, claim):
         return newer
-    pod, recovery, now = _scanner(context.observation, claim), context.spec.recovery, context.now
     if context.observation.refusal(ScanVolume, AnnotateClaim, of=claim.name) is not None:
         return None  # Deadlines do not apply while the API server rejects the operator's requests.
-    since = since or now
     # These waits count from `since`, so that they span all the pods that replace each other.
-    outcome = classify(Kind.SCANNER, pod, now, recovery) if pod is not None else Outcome(State.PENDING)
-    if pod is not None and (ended := outcome.exit) is not None and not outcome.is_interrupted:
-        if _final_annotation(annotation_on(claim), pod) is None:
-            return _describe_empty_scan(pod, ended.message)
-        late = now - (ended.finished_at or since) > recovery.start_deadline
-        return "The operator could not write the scan result to the PVC's annotation." if late else None
-    if pod is not None and outcome.state is State.RUNNING:
-        late = reads_no_further(pod.scanner.started_at or since, read, recovery, now)
-        if not late:
-            return None
-        if read is None:
-            return "The scanner pod is running, but it has not reported any progress."
-        return f"The scan has made no progress for {recovery.candidate_deadline}."
-    if pod is not None and pod.unschedulable is not None and now - since > UNPLACED:
+    since = since or context.now
+    pod = _scanner(context.observation, claim)
+    if pod is None:
+        return _failure_to_start(context, None, since)
+    outcome = classify(Kind.SCANNER, pod, context.now, context.spec.recovery)
+    if outcome.exit is not None and not outcome.is_interrupted:
+        return _failure_after_exit(context, claim, pod, outcome.exit, since)
+    if outcome.state is State.RUNNING:
+        return _failure_to_progress(context, pod.scanner.started_at or since, read)
+    return _failure_to_start(context, pod, since)
+
+
+def _failure_to_start(context: ReadOnlyContext, pod: PodView | None, since: datetime) -> str | None:
+    waited, deadline = context.now - since, context.spec.recovery.start_deadline
+    if pod is not None and pod.unschedulable is not None and waited > UNPLACED:
         return f"The scanner pod cannot be scheduled on any Kubernetes node: {pod.unschedulable}"
-    if now - since <= recovery.start_deadline:
+    if waited <= deadline:
         return None
-    state = pod.scanner.waiting_reason or pod.phase if pod is not None else "it could not be created"
-    return f"The scanner pod did not start within {recovery.start_deadline} ({state})."
+    state = (pod.scanner.waiting_reason or pod.phase) if pod is not None else "it could not be created"
+    return f"The scanner pod did not start within {deadline} ({state})."
+
+
+def _failure_to_progress(context: ReadOnlyContext, started_at: datetime, read: StageProgress | None) -> str | None:
+    recovery = context.spec.recovery
+    if not reads_no_further(started_at, read, recovery, context.now):
+        return None
+    if read is None:
+        return "The scanner pod is running, but it has not reported any progress."
+    return f"The scan has made no progress for {recovery.candidate_deadline}."
+
+
+def _failure_after_exit(
+    context: ReadOnlyContext, claim: ClaimView, pod: PodView, ended: Terminated, since: datetime
+) -> str | None:
+    if _final_annotation(annotation_on(claim), pod) is None:
+        return _describe_empty_scan(pod, ended.message)
+    if context.now - (ended.finished_at or since) > context.spec.recovery.start_deadline:
+        return "The operator could not write the scan result to the PVC's annotation."
+    return None
 
 
 def _describe_empty_scan(scanner: PodView, message: str) -> str:

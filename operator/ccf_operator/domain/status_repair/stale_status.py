@@ -11,11 +11,12 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime
 
+from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.api.base import MalformedTxID
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.api.restore_status import Outdated, OutdatedEvidence
-from ccf_operator.api.service_status import Configuration
+from ccf_operator.api.service_status import Configuration, ServiceStatus
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import ReservedGeneration, VolumeRecord
 from ccf_operator.ccf.states import ServiceState, StartupState
@@ -266,7 +267,19 @@ def _check_adopted_volumes(context: ReadOnlyContext) -> Iterator[Evidence]:
 def _compare_annotation(
     status: NetworkStatus, record: VolumeRecord, annotation: VolumeAnnotation, observed: ServiceView
 ) -> Iterator[str]:
-    """Yield a sentence for each fact in a PVC annotation that is newer than the status or contradicts it.
+    """Yield a sentence for each fact in a PVC annotation that is newer than the status or contradicts it."""
+    yield from _compare_ledger(status, record, annotation, observed)
+    if observed.primary is None:
+        yield from _compare_service_history(status.service, annotation)
+    yield from _compare_counters(status, record, annotation)
+    if observed.primary is None:
+        yield from _compare_configuration(status, annotation)
+
+
+def _compare_ledger(
+    status: NetworkStatus, record: VolumeRecord, annotation: VolumeAnnotation, observed: ServiceView
+) -> Iterator[str]:
+    """Detect that a volume holds a service or a generation that the status does not know.
 
     A different service with the same recovery count is ignored if the recorded service is open in this reconcile.
     """
@@ -274,39 +287,49 @@ def _compare_annotation(
     service, count = status.service, annotation.recovery_count
     if service.public_key is None:
         yield f"The annotation shows that service {key[:8]} was open, but the status has no service."
-    elif not (record.service == key and record.lineage == annotation.lineage):
-        another = count == service.recovery_count and key != service.public_key and not observed.is_open()
-        if count > service.recovery_count or another:
-            yield (
-                f"The annotation shows that service {key[:8]} (recovered {counted(count, 'time')}) was open, but the "
-                f"status has service {service.public_key[:8]} (recovered {counted(service.recovery_count, 'time')})."
-            )
-        elif key == service.public_key and annotation.lineage[-1] > max(record.lineage, default=-1):
-            yield (
-                f"The annotation shows that the ledger continues in gen-{annotation.lineage[-1]}, but the status does "
-                "not."
-            )
-    edited = observed.primary is None and key == service.public_key
-    if edited and count != service.recovery_count:
+        return
+    if record.service == key and record.lineage == annotation.lineage:
+        return
+    is_rival = count == service.recovery_count and key != service.public_key and not observed.is_open()
+    if count > service.recovery_count or is_rival:
+        yield (
+            f"The annotation shows that service {key[:8]} (recovered {counted(count, 'time')}) was open, but the "
+            f"status has service {service.public_key[:8]} (recovered {counted(service.recovery_count, 'time')})."
+        )
+    elif key == service.public_key and annotation.lineage[-1] > max(record.lineage, default=-1):
+        generation = annotation.lineage[-1]
+        yield f"The annotation shows that the ledger continues in gen-{generation}, but the status does not."
+
+
+def _compare_service_history(service: ServiceStatus, annotation: VolumeAnnotation) -> Iterator[str]:
+    """Detect that the status has the annotated service, but another recovery count or no record of its opening."""
+    key, count = annotation.service_key or "", annotation.recovery_count
+    if key != service.public_key:
+        return
+    if count != service.recovery_count:
         yield (
             f"The annotation shows that service {key[:8]} was recovered {counted(count, 'time')}, but the status "
             f"shows {counted(service.recovery_count, 'time')}."
         )
-    if edited and service.opened_at is None:
+    if service.opened_at is None:
         yield f"The annotation shows that service {key[:8]} was open, but the status does not."
-    unused = _next_generation(status, record)
-    if not annotation.final and (annotation.next_generation or 0) > unused:
-        yield f"The next generation is {annotation.next_generation} in the annotation, but {unused} in the status."
-    if (annotation.next_node or 0) > _next_node(status):
-        yield (
-            f"The next node number is {annotation.next_node} in the annotation, but {_next_node(status)} in the status."
-        )
-    if (annotation.next_volume or 0) > _next_volume(status):
-        known = _next_volume(status)
-        yield f"The next volume number is {annotation.next_volume} in the annotation, but {known} in the status."
-    if observed.primary is None and _is_later(annotation.configuration, status.configuration, service.public_key):
+
+
+def _compare_counters(status: NetworkStatus, record: VolumeRecord, annotation: VolumeAnnotation) -> Iterator[str]:
+    """Detect that the status would assign a number that is already used."""
+    generation, node, volume = _next_generation(status, record), _next_node(status), _next_volume(status)
+    if not annotation.final and (annotation.next_generation or 0) > generation:
+        yield f"The next generation is {annotation.next_generation} in the annotation, but {generation} in the status."
+    if (annotation.next_node or 0) > node:
+        yield f"The next node number is {annotation.next_node} in the annotation, but {node} in the status."
+    if (annotation.next_volume or 0) > volume:
+        yield f"The next volume number is {annotation.next_volume} in the annotation, but {volume} in the status."
+
+
+def _compare_configuration(status: NetworkStatus, annotation: VolumeAnnotation) -> Iterator[str]:
+    if _is_later(annotation.configuration, status.configuration, status.service.public_key):
         yield "The annotation has a newer node configuration than the status."
-    if observed.primary is None and _contradicts(annotation.configuration, status.configuration):
+    if _contradicts(annotation.configuration, status.configuration):
         yield "The annotation and the status have different node configurations for the same seqno."
 
 
@@ -419,9 +442,13 @@ def _check_nodes(status: NetworkStatus) -> Iterator[Evidence]:
 
 def _check_attempt(status: NetworkStatus) -> Iterator[Evidence]:
     """Detect an attempt in progress whose candidates, nodes or volumes are missing from the status or inconsistent."""
-    attempt = status.attempt
-    if attempt is None:
-        return
+    if status.attempt is not None:
+        yield from _check_candidates(status.attempt)
+        yield from _check_attempt_references(status, status.attempt)
+
+
+def _check_candidates(attempt: Attempt) -> Iterator[Evidence]:
+    """Detect an attempt that contradicts itself."""
     if attempt.winner is not None and attempt.winner.volume not in {c.volume for c in attempt.candidates}:
         yield Evidence(
             "status.attempt.candidates", f"Volume {attempt.winner.volume} is the winner, but it is not a candidate."
@@ -433,6 +460,10 @@ def _check_attempt(status: NetworkStatus) -> Iterator[Evidence]:
                 f"status.attempt.candidates[{candidate.volume}].lineage",
                 f"Generations {found} are not in ascending order up to gen-{candidate.generation}.",
             )
+
+
+def _check_attempt_references(status: NetworkStatus, attempt: Attempt) -> Iterator[Evidence]:
+    """Detect nodes and volumes that an attempt uses, but that the status does not list."""
     nodes = {candidate.node for candidate in attempt.candidates} | {attempt.winner.node if attempt.winner else None}
     for node in sorted(name for name in nodes if name is not None and status.node(name) is None):
         yield Evidence("status.nodes", f"Attempt {attempt.number} uses node {node}, but the status does not list it.")

@@ -301,34 +301,54 @@ def _node_change(context: ReadOnlyContext, observed: ServiceView, asked: Members
     """Return the next proposal for an open, healthy service. Nothing is proposed before the service is open.
 
     Certificates are renewed only when no node change is pending, because a constitution may accept node replacements
-    automatically but require votes for renewals. The entries of terminated joiners are removed last.
+    automatically but require votes for renewals.
     """
     leader = observed.leader
     if leader is None or observed.primary is None or leader.node_id is None:
         return None
     if context.status.service.opened_at is None:
         return _WantedProposal(observed.primary, observed.key)
+    if not _is_stable(context.status, observed):
+        return None
+    membership = current_membership(context, observed)
+    if membership is None:
+        return None
+    step = _next_step(context.spec, membership, _trustable_joiners(context, asked), asked)
+    due = _actions(leader, step, context.now)
+    still_valid = _actions(leader, _change_if_all_responsive(context.spec, membership, asked), context.now)
+    if not due and not still_valid:
+        due, still_valid = _maintenance(context, observed.primary, asked)
+    after = last_snapshot(context.status) if due == still_valid else ()
+    return _WantedProposal(observed.primary, observed.key, due, still_valid, after)
+
+
+def _is_stable(status: NetworkStatus, observed: ServiceView) -> bool:
+    """Return whether the service is open and has a quorum, and no reconfiguration or requested recovery is pending."""
     is_open = observed.is_open(assumed_ready=observed.foreign_followers)
-    healthy = context.status.quorum.verdict in (Verdict.HEALTHY, Verdict.DEGRADED) and is_open
-    if not healthy or len(observed.configs) != 1 or context.status.start is not None:
-        return None
-    now = current_membership(context, observed)
-    if now is None:
-        return None
+    has_quorum = status.quorum.verdict in (Verdict.HEALTHY, Verdict.DEGRADED)
+    return is_open and has_quorum and len(observed.configs) == 1 and status.start is None
+
+
+def _trustable_joiners(context: ReadOnlyContext, asked: MembershipChanges) -> list[str]:
+    """Return the node IDs of the waiting joiners that the operator may propose to trust now."""
     trustable = (record for record in asked.waiting if trust_objection(context.status, record) is None)
-    waiting = [record.node_id for record in trustable if record.node_id is not None and _is_alive(context, record)]
-    due = _actions(leader, _next_step(context.spec, now, waiting, asked), context.now)
-    still_valid = _actions(leader, _change_if_all_responsive(context.spec, now, asked), context.now)
-    if not due and not still_valid:
-        due = early_renewals(context)
-        if not due and is_snapshot_wanted(context):
-            still_valid = (trigger_snapshot(),)
-            due = still_valid if is_snapshot_due(context, observed.primary) else ()
-    if not due and not still_valid:
-        due = tuple(remove_node(node) for node in asked.abandoned)
-    return _WantedProposal(
-        observed.primary, observed.key, due, still_valid, last_snapshot(context.status) if due == still_valid else ()
-    )
+    return [record.node_id for record in trustable if record.node_id is not None and _is_alive(context, record)]
+
+
+def _maintenance(
+    context: ReadOnlyContext, primary: str, asked: MembershipChanges
+) -> tuple[tuple[Action, ...], tuple[Action, ...]]:
+    """Return the actions that are due, and those that are still valid, while no node change is pending.
+
+    Renewals come first, and then a snapshot. The entries of terminated joiners are removed last.
+    """
+    if renewals := early_renewals(context):
+        return renewals, ()
+    if is_snapshot_wanted(context):
+        snapshot = (trigger_snapshot(),)
+        due = snapshot if is_snapshot_due(context, primary) else ()
+        return due, snapshot
+    return tuple(remove_node(node) for node in asked.abandoned), ()
 
 
 def _change_if_all_responsive(spec: CCFNetworkSpec, now: Membership, asked: MembershipChanges) -> NodeChange:

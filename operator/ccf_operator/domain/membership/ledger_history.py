@@ -52,6 +52,17 @@ def history_for_joiner(
     context: ReadOnlyContext, volume: VolumeRecord, target: NodeRecord, spec: CCFNetworkSpec
 ) -> LedgerHistory | None:
     """Return the history plan for a joiner of the primary `target`, or None if it copies the whole ledger."""
+    planned = _plan_snapshot(context, target, spec)
+    if planned is None:
+        return None
+    planned = _with_joined_service(context.status, volume, planned)
+    if is_known_damaged(volume):
+        return planned
+    return _with_reused_ledger(context, volume, planned)
+
+
+def _plan_snapshot(context: ReadOnlyContext, target: NodeRecord, spec: CCFNetworkSpec) -> LedgerHistory | None:
+    """Return a plan that states which snapshots a joiner may start from, or None if it needs no snapshot."""
     answers, least = context.answers(target), least_snapshot(context.status, context.spec)
     if answers is None or answers.state is None:
         return None
@@ -60,26 +71,41 @@ def history_for_joiner(
         least = min(least, safe_start)
     if required == 0 and (least is None or answers.state.last_signed_seqno < least):
         return None
-    attempt = context.status.attempt
-    recovered = attempt.winner if attempt is not None else None
-    service = attempt.base_service if attempt is not None else context.status.service.public_key
-    own, is_damaged = service is not None and volume.service == service, is_known_damaged(volume)
-    planned = LedgerHistory(
+    return LedgerHistory(
         least_snapshot=required or least,
         # The primary should already have a snapshot that is at least this recent.
         recent_snapshot=max(safe_start, answers.state.last_signed_seqno - 2 * context.spec.snapshots.tx_count),
         required=required > 0,
-        lineage=[] if is_damaged else list(volume.lineage or _annotated_lineage(context, volume)),
-        service=service if own and not is_damaged and not _awaits_comparison(context.status.attempt, volume) else None,
-        until=recovered.tx_id if recovered is not None else None if own else _recovered_from(context.status.service),
-        joins=recovered.public_key if recovered is not None else context.status.service.public_key,
     )
-    if attempt is None and volume.continued_by == service and planned.until is not None and not is_damaged:
+
+
+def _with_joined_service(status: NetworkStatus, volume: VolumeRecord, planned: LedgerHistory) -> LedgerHistory:
+    """Add the service that the node joins, and the TxID up to which the volume's ledger can be part of it."""
+    winner = status.attempt.winner if status.attempt is not None else None
+    if winner is not None:
+        return planned.model_copy(update={"joins": winner.public_key, "until": winner.tx_id})
+    until = None if _holds_current_ledger(status, volume) else _recovered_from(status.service)
+    return planned.model_copy(update={"joins": status.service.public_key, "until": until})
+
+
+def _with_reused_ledger(context: ReadOnlyContext, volume: VolumeRecord, planned: LedgerHistory) -> LedgerHistory:
+    """Add the ledger on an undamaged volume. The plan names its service only if the joiner may rely on its files."""
+    status = context.status
+    planned = planned.model_copy(update={"lineage": list(volume.lineage or _annotated_lineage(context, volume))})
+    if status.attempt is None and volume.continued_by == status.service.public_key and planned.until is not None:
         # This spare is scrubbed, so the joiner need not read all of it. Its snapshots belong to an earlier service.
         later = max(planned.least_snapshot or 0, planned.until.seqno + 1)
-        if _is_snapshot_known(context.status, LedgerHistory(least_snapshot=later)):
+        if _is_snapshot_known(status, LedgerHistory(least_snapshot=later)):
             return planned.model_copy(update={"service": volume.service, "least_snapshot": later})
+    if _holds_current_ledger(status, volume) and not _awaits_comparison(status.attempt, volume):
+        return planned.model_copy(update={"service": volume.service})
     return planned
+
+
+def _holds_current_ledger(status: NetworkStatus, volume: VolumeRecord) -> bool:
+    """Return whether a volume holds the ledger of the running service, or of the service that is being recovered."""
+    service = status.attempt.base_service if status.attempt is not None else status.service.public_key
+    return service is not None and volume.service == service
 
 
 def _awaits_comparison(attempt: Attempt | None, volume: VolumeRecord) -> bool:

@@ -11,9 +11,8 @@ after that takes any place that the spec allows.
 from __future__ import annotations
 
 from collections.abc import Sequence, Set
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import timedelta
-from functools import partial
 
 from ccf_operator.api.node_status import NodeRecord, Placement, PodState
 from ccf_operator.api.spec import CCFNetworkSpec
@@ -65,6 +64,21 @@ class _Option:
     """Whether the required constraints allow this only if the scheduler also counts the pods that will leave."""
 
 
+@dataclass(frozen=True)
+class _Search:
+    """The inputs of the search for one joiner's place."""
+
+    context: ReadOnlyContext
+    layout: Layout
+    arrival: Arrival
+    staying: list[NodeRecord]
+    """The live nodes that are neither stopping nor retired."""
+    volumes: Sequence[VolumeRecord]
+    full_zones: frozenset[str]
+    is_last_try: bool
+    """Whether the joiner must take any place that the spec allows."""
+
+
 def place_joiner(
     context: ReadOnlyContext, arrival: Arrival, volumes: Sequence[VolumeRecord]
 ) -> tuple[VolumeRecord | None, Placement | None]:
@@ -74,36 +88,80 @@ def place_joiner(
     """
     in_place = [volume for volume in volumes if volume.name not in arrival.displaced]
     first = next(iter(in_place), None)
-    pods = arrival.spec.pods
-    observed = context.spec.pods
-    is_same_pool = (pods.node_selector, pods.tolerations) == (observed.node_selector, observed.tolerations)
-    if context.observation.hosts is None or not is_same_pool:
+    if not _are_hosts_known(context, arrival):
         return first, None
     layout = Layout(context.observation)
     staying = [r for r in context.status.live_nodes() if r.stop is None and r.name not in arrival.retired]
-    full, is_last_try = _earlier_failure(context)
-    search = partial(_options, context, layout, arrival, staying, volumes)
-    options = search(full, is_last_try=False) if not is_last_try else []
+    full_zones, is_last_try = _earlier_failure(context)
+    search = _Search(context, layout, arrival, staying, volumes, full_zones, is_last_try)
+    options = [] if is_last_try else _options(search, avoided=full_zones)
     if not options:
-        is_last_try, options = True, search(frozenset(), is_last_try=True)
+        search = replace(search, is_last_try=True)
+        options = _options(search, avoided=frozenset())
     if not options:
         return first or _volume_for_new_host(context, layout, arrival, staying, volumes), Placement()
-    best = chosen = _best(options, arrival)
-    reusing = [option for option in options if option.volume is not None]
-    if reusing and (is_last_try or not _may_add_volume(context, arrival, len(staying), len(in_place))):
-        chosen = _best(reusing, arrival)
+
+    chosen = _choose_option(search, options, len(in_place))
     # A volume whose location is unknown may be as good as a new one.
     volume = chosen.volume or next((one for one in volumes if one.machine is None), None)
-    leaving = [r.name for r in context.status.nodes if r not in staying and context.pod(r) is not None]
-    uncounted = [] if chosen.counts_all else sorted({*leaving, *filter(None, [chosen.leaving])})
-    may_block = (_is_constrained(layout, arrival) and bool(uncounted)) or (volume is None and bool(first or reusing))
-    placement = Placement(uncounted=uncounted, full_zones=sorted(full), tentative=may_block and not is_last_try)
+    could_reuse = bool(in_place or _reusing(options))
+    placement = _placement(search, chosen, adds_optional_volume=volume is None and could_reuse)
     # Joiners that are scheduled together would all prefer the same zone. Their constraints keep them apart instead.
-    if len(staying) + 1 >= context.spec.nodes and all(record.machine is not None for record in staying):
-        placement.zones = _preferred_zones(options, best)
-        if placement.zones and (others := search(full | set(placement.zones), is_last_try=is_last_try)):
-            placement.fallback_zones = _preferred_zones(others, _best(others, arrival))
+    if _is_scheduled_alone(search):
+        placement = _with_preferred_zones(search, options, placement)
     return volume, placement
+
+
+def _are_hosts_known(context: ReadOnlyContext, arrival: Arrival) -> bool:
+    """Return whether the observed Kubernetes nodes are the joiner's. A fallback may select another node pool."""
+    pods, observed = arrival.spec.pods, context.spec.pods
+    is_same_pool = (pods.node_selector, pods.tolerations) == (observed.node_selector, observed.tolerations)
+    return context.observation.hosts is not None and is_same_pool
+
+
+def _choose_option(search: _Search, options: Sequence[_Option], volumes_in_place: int) -> _Option:
+    """Return the best option. If the joiner should get no new volume, any option that reuses one is better."""
+    may_add_volume = _may_add_volume(search.context, search.arrival, len(search.staying), volumes_in_place)
+    if may_add_volume and not search.is_last_try:
+        return _best(options, search.arrival)
+    return _best(_reusing(options) or options, search.arrival)
+
+
+def _reusing(options: Sequence[_Option]) -> list[_Option]:
+    return [option for option in options if option.volume is not None]
+
+
+def _placement(search: _Search, chosen: _Option, *, adds_optional_volume: bool) -> Placement:
+    """Return the placement for an option. It is tentative if it could block the pod and another try remains."""
+    uncounted = _uncounted_nodes(search, chosen)
+    changes_constraints = _is_constrained(search.layout, search.arrival) and bool(uncounted)
+    is_tentative = (changes_constraints or adds_optional_volume) and not search.is_last_try
+    return Placement(uncounted=uncounted, full_zones=sorted(search.full_zones), tentative=is_tentative)
+
+
+def _uncounted_nodes(search: _Search, chosen: _Option) -> list[str]:
+    """Return the nodes whose pods the scheduler must not count, because they will leave."""
+    if chosen.counts_all:
+        return []
+    context = search.context
+    leaving = {r.name for r in context.status.nodes if r not in search.staying and context.pod(r) is not None}
+    if chosen.leaving:
+        leaving.add(chosen.leaving)
+    return sorted(leaving)
+
+
+def _is_scheduled_alone(search: _Search) -> bool:
+    is_last_joiner = len(search.staying) + 1 >= search.context.spec.nodes
+    return is_last_joiner and all(record.machine is not None for record in search.staying)
+
+
+def _with_preferred_zones(search: _Search, options: Sequence[_Option], placement: Placement) -> Placement:
+    """Return the placement with the best zones, and with the next best in case those are full."""
+    zones = _preferred_zones(options, _best(options, search.arrival))
+    placement = placement.model_copy(update={"zones": zones})
+    if zones and (others := _options(search, avoided=search.full_zones | set(zones))):
+        placement.fallback_zones = _preferred_zones(others, _best(others, search.arrival))
+    return placement
 
 
 def _volume_for_new_host(
@@ -142,23 +200,15 @@ def _best(options: Sequence[_Option], arrival: Arrival) -> _Option:
     return min(options, key=lambda it: (it.cost, it.leaving == arrival.primary, it.counts_all, it.volume is None))
 
 
-def _options(
-    context: ReadOnlyContext,
-    layout: Layout,
-    arrival: Arrival,
-    staying: Sequence[NodeRecord],
-    volumes: Sequence[VolumeRecord],
-    full: Set[str],
-    *,
-    is_last_try: bool,
-) -> list[_Option]:
-    """Return each pair of a node to leave and a place outside the `full` zones that the scheduler would accept."""
-    hosts = _expected_hosts(context, layout, staying)
+def _options(search: _Search, avoided: Set[str]) -> list[_Option]:
+    """Return each pair of a node to leave and a place outside the `avoided` zones that the scheduler would accept."""
+    context, layout, arrival = search.context, search.layout, search.arrival
+    hosts = _expected_hosts(context, layout, search.staying)
     running = layout.hosts_of(record for record in context.status.nodes if _is_counted(context, record))
     everyone = list((running | hosts).values())
     occupied = {host.name for host in everyone}
     places: list[tuple[HostView, VolumeRecord | None]] = []
-    for volume in (*volumes, None):
+    for volume in (*search.volumes, None):
         if volume is not None and volume.machine is not None and volume.name not in arrival.displaced:
             places.append((layout.host(volume.machine), volume))
         places += ((host, volume) for host in layout.free_hosts(occupied, volume))
@@ -166,9 +216,9 @@ def _options(
     for leaving in arrival.outgoing.candidates or (None,):
         others = [host for name, host in hosts.items() if name != leaving]
         for host, volume in places:
-            counts_all = _is_constrained(layout, arrival) and (is_last_try or not layout.admits(host, others))
-            if host.domain(ZONE) not in full and (not counts_all or layout.admits(host, everyone)):
-                cost = cost_after(layout, {**hosts, "": host}, leaving, arrival.outgoing.old, full)
+            counts_all = _is_constrained(layout, arrival) and (search.is_last_try or not layout.admits(host, others))
+            if host.domain(ZONE) not in avoided and (not counts_all or layout.admits(host, everyone)):
+                cost = cost_after(layout, {**hosts, "": host}, leaving, arrival.outgoing.old, avoided)
                 options.append(_Option(host, volume, leaving, cost, counts_all))
     return options
 

@@ -134,23 +134,40 @@ def _follow_move(
     members = [record for record in context.status.live_nodes() if record.node_id in observed.trusted]
     new = next((record for record in members if record.planned_at >= move.started_at), None)
     staying = [record for record in members if record.name != move.node and record is not new]
-    if all(record.name != move.node for record in members):
-        is_done = new is not None and is_better_placed(context.observation, new, staying, move.domain)
-        return ended.model_copy(update={"failure": None}) if is_done else ended, []
+    has_old_node_left = all(record.name != move.node for record in members)
+    if has_old_node_left:
+        if new is not None and is_better_placed(context.observation, new, staying, move.domain):
+            ended.failure = None
+        return ended, []
     if new is not None and len(members) == context.spec.nodes + 1:
         # The new node is already trusted, so one node must leave. If it is misplaced, the rules for scaling choose.
-        why = _describe_misplaced(context, move, new, staying)
-        return (placement, []) if why is None else _abandon(context, ended, why)
+        failure = _describe_misplaced(context, move, new, staying)
+    elif new is None and len(members) == context.spec.nodes and _is_move_wanted(context, observed, placement, move):
+        joiners = coming_joiners(service_joiners(context.status), observed.trusted)
+        failure = _describe_failure(context, move, joiners, staying)
+        if failure is None:
+            failure = _describe_lost_destination(context, move, joiners, outlook)
+    else:
+        return ended, []  # The membership or the request has changed, which does not count as a failure.
+    return (placement, []) if failure is None else _abandon(context, ended, failure)
+
+
+def _is_move_wanted(
+    context: ReadOnlyContext, observed: ServiceView, placement: PlacementStatus, move: NodeMove
+) -> bool:
+    """Return whether rebalancing is still wanted. A move gives way to the replacement of any other node."""
     has_other_work = any(record.name != move.node for record in nodes_to_replace(context, observed))
-    is_changed = new is not None or len(members) != context.spec.nodes
-    if is_changed or has_other_work or not is_rebalancing_wanted(context.spec, placement):
-        return ended, []
-    joiners = coming_joiners(service_joiners(context.status), observed.trusted)
-    why = _describe_failure(context, move, joiners, staying)
+    return not has_other_work and is_rebalancing_wanted(context.spec, placement)
+
+
+def _describe_lost_destination(
+    context: ReadOnlyContext, move: NodeMove, joiners: list[NodeRecord], outlook: Outlook
+) -> str | None:
+    """Return a message if the better place disappeared before the new node was scheduled, and otherwise None."""
     is_unplaced = context.observation.hosts is not None and all(_ccf_host(joiner) is None for joiner in joiners)
-    if why is None and is_unplaced and not outlook.exposures[move.domain].movable:
-        why = "The Kubernetes nodes that allowed a better placement are no longer available."
-    return (placement, []) if why is None else _abandon(context, ended, why)
+    if is_unplaced and not outlook.exposures[move.domain].movable:
+        return "The Kubernetes nodes that allowed a better placement are no longer available."
+    return None
 
 
 def _describe_failure(

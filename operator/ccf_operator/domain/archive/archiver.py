@@ -79,33 +79,50 @@ def _node_needs_quota(context: ReadOnlyContext) -> bool:
 
 
 def _choose_node(context: ReadOnlyContext) -> NodeRecord | None:
-    """Return the best node. The current one may stay without a quorum, so that its last commits are archived."""
-    status, machines = context.status, context.observation.machines or {}
+    """Return the healthiest node that can have the archiver. Among equals, the current archiver's state decides."""
     existing = (pod for pod in own_pods(context.observation, Kind.ARCHIVER) if not pod.deleting)
     current = max(existing, key=lambda pod: pod.created_at, default=None)
-    volume, has_failed = (current.volume or "", _has_failed(context, current)) if current is not None else ("", False)
-    may_move = current is None or (context.now - current.created_at > SHORTEST_STAY and status.start is None)
-
-    def is_eligible(record: NodeRecord) -> bool:
-        pod = context.pod(record)
-        if pod is None or pod.ip is None or pod.deleting or record.stop is not None or record.machine is None:
-            return False
-        return record.serves_complete_ledger or (record.volume == volume and record.joined_at is not None)
+    eligible = (record for record in context.status.live_nodes() if _is_eligible(context, record, current))
 
     def rank(record: NodeRecord) -> tuple[bool | str, ...]:
-        machine = machines.get(record.machine.name) if record.machine is not None else None
-        return (
-            is_known_as_damaged(status, record.volume),
-            not record.serves_complete_ledger or _is_stale(context, record),
-            machine is not None and (machine.cordoned or not machine.ready),
-            may_move and not has_failed and record is not primary_of(status),
-            # After a failure the volumes take turns, because the cause may be one volume or one full Kubernetes node.
-            record.volume <= volume if has_failed else record.volume != volume,
-            not has_failed and record is not primary_of(status),
-            record.volume,
-        )
+        return *_drawbacks(context, record), *_preference(context, record, current), record.volume
 
-    return min(filter(is_eligible, status.live_nodes()), key=rank, default=None)
+    return min(eligible, key=rank, default=None)
+
+
+def _is_eligible(context: ReadOnlyContext, record: NodeRecord, current: PodView | None) -> bool:
+    """Return whether the archiver can run alongside a node.
+
+    It may stay with its current node without a quorum, so that the last commits of that node are archived.
+    """
+    pod = context.pod(record)
+    if pod is None or pod.ip is None or pod.deleting or record.stop is not None or record.machine is None:
+        return False
+    has_archiver = current is not None and current.volume == record.volume
+    return record.serves_complete_ledger or (has_archiver and record.joined_at is not None)
+
+
+def _drawbacks(context: ReadOnlyContext, record: NodeRecord) -> tuple[bool, ...]:
+    """Return which drawbacks a node has as a source, starting with the worst."""
+    machines = context.observation.machines or {}
+    machine = machines.get(record.machine.name) if record.machine is not None else None
+    is_behind = not record.serves_complete_ledger or _is_stale(context, record)
+    may_lose_host = machine is not None and (machine.cordoned or not machine.ready)
+    return is_known_as_damaged(context.status, record.volume), is_behind, may_lose_host
+
+
+def _preference(context: ReadOnlyContext, record: NodeRecord, current: PodView | None) -> tuple[bool, ...]:
+    """Return the sort key among equally healthy nodes. The lowest key is the best."""
+    is_backup = record is not primary_of(context.status)
+    if current is None:
+        return (is_backup,)
+    if _has_failed(context, current):
+        # The volumes take turns, because the cause may be one volume or one full Kubernetes node.
+        has_had_turn = record.volume <= (current.volume or "")
+        return (has_had_turn,)
+    needs_move = record.volume != current.volume
+    may_move_to_primary = context.now - current.created_at > SHORTEST_STAY and context.status.start is None
+    return (is_backup, needs_move) if may_move_to_primary else (needs_move, is_backup)
 
 
 def _has_failed(context: ReadOnlyContext, pod: PodView) -> bool:

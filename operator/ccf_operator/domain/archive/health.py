@@ -72,9 +72,7 @@ def archive_status(facts: ArchiveFacts) -> CCFArchiveStatus:
     kind = Kind.ARCHIVER if facts.role is SiteRole.ACTIVE else Kind.FOLLOWER
     pods = [(pod, _report(facts, pod)) for pod in facts.pods if kind_of(pod) is kind and not pod.deleting]
     reports = [report for _, report in pods if report is not None]
-    if ends := [(report.tx_id, report.service or "") for report in reports if report.tx_id is not None]:
-        status.tx_id, status.service_key = min(ends)
-        status.archived_at = next((report.archived_at for report in reports if report.archived_at), None)
+    status = _with_reported_position(status, reports)
     problem = _problem(facts, pods)
     if (latest := latest_ownership(reports)) is not None:
         status.active_site = latest.active_site if latest.owner.name else None
@@ -82,21 +80,36 @@ def archive_status(facts: ArchiveFacts) -> CCFArchiveStatus:
             problem = problem or _owner_problem(facts, latest)
 
     since = _behind_since(facts, status, reports, is_working=problem is None)
-    status.lag_seconds = int((facts.now - since).total_seconds())
+    lag = facts.now - since
+    status.lag_seconds = int(lag.total_seconds())
     status.behind_since = since if status.lag_seconds or problem is not None else None
-    if problem is not None:
-        return _with_conditions(facts, status, *problem)
-    if facts.role is SiteRole.STANDBY and (silence := reported_silence(reports)) is not None:
-        reason = ArchiveReason.NO_HEARTBEAT
-        message = describe_silence(status.active_site, silence)
-    elif facts.now - since > facts.spec.interval + TOLERATED_LAG:
-        reason, message = ArchiveReason.LAGGING, "This site is behind. See status.lagSeconds."
-    elif kind is Kind.FOLLOWER:
-        reason, message = ArchiveReason.FOLLOWING, "This site is following the archive."
-    else:
-        reason, message = ArchiveReason.ARCHIVING, "This site is writing the archive."
+    reason, message = problem or _judge_progress(facts, reports, status.active_site, lag)
+    return _with_conditions(facts, status, reason, message)
+
+
+def _with_reported_position(status: CCFArchiveStatus, reports: Sequence[ArchiveReport]) -> CCFArchiveStatus:
+    """Return the status with the TxID of the pod that is furthest behind, if any pod reports one."""
+    ends = [(report.tx_id, report.service or "") for report in reports if report.tx_id is not None]
+    if not ends:
+        return status
+    status = status.model_copy()
+    status.tx_id, status.service_key = min(ends)
+    status.archived_at = next((report.archived_at for report in reports if report.archived_at), None)
+    return status
+
+
+def _judge_progress(
+    facts: ArchiveFacts, reports: Sequence[ArchiveReport], active_site: str | None, lag: timedelta
+) -> tuple[str, str]:
+    """Return the reason and the message for a site whose pods work."""
     note = next((f" {report.problem}" for report in reports if report.problem), "")
-    return _with_conditions(facts, status, reason, message + note)
+    if facts.role is SiteRole.STANDBY and (silence := reported_silence(reports)) is not None:
+        return ArchiveReason.NO_HEARTBEAT, describe_silence(active_site, silence) + note
+    if lag > facts.spec.interval + TOLERATED_LAG:
+        return ArchiveReason.LAGGING, f"This site is behind. See status.lagSeconds.{note}"
+    if facts.role is SiteRole.ACTIVE:
+        return ArchiveReason.ARCHIVING, f"This site is writing the archive.{note}"
+    return ArchiveReason.FOLLOWING, f"This site is following the archive.{note}"
 
 
 def _known_to_network(facts: ArchiveFacts) -> CCFArchiveStatus:

@@ -22,6 +22,7 @@ from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_chan
 from ccf_operator.domain.helper_pods.policy import Kind, kind_of
 from ccf_operator.domain.nodes.ledger_sources import check_of, present_check, uncompared_volumes
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
+from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.volumes.ledgers import spare_volumes
 from ccf_operator.domain.volumes.retention import scrub_with_removals
 from ccf_operator.domain.volumes.scrub_reasons import (
@@ -52,19 +53,34 @@ def scrub_changes(context: ReadOnlyContext, surplus: Container[str] = ()) -> Ite
     observation = context.observation
     spare = [it for it in spare_volumes(context) if it.name not in surplus] if _has_settled(context.status) else []
     to_measure = {spare_scrubber_name(volume): volume for volume in _volumes_to_measure(context)}
-    eligible = {names.scrubber(record.name) for record in context.status.live_nodes() if record.stop is None}
-    eligible.update(map(spare_scrubber_name, spare), to_measure)
-    pods = (pod for pod in own_pods(observation, *_KINDS) if pod.name in eligible and not pod.deleting)
-    working = {pod.name: pod for pod in pods if not scrub_outcome(context, pod).is_over}
-    are_whole = all(labels.WHOLE_SCRUB in pod.labels or kind_of(pod) is Kind.SPARE_SCRUBBER for pod in working.values())
-    may_read = is_at_rest(context.status) or _stays_degraded(context)
-    may_read = may_read or (not is_recovery_near(context.status) and bool(uncompared_volumes(context.status)))
+    working = _working_scrubbers(context, [*spare, *to_measure.values()])
+    are_whole = all(map(_reads_whole_ledger, working.values()))
+    may_read = _may_read_ledgers(context)
     wanted: list[WantedPod[Effect]] = [WantedPod(name) for name in working if may_read or name in to_measure]
     if to_measure:
         wanted += (_spare_scrubber(to_measure[name]) for name in sorted(to_measure.keys() - observation.pods.keys()))
     elif are_whole and may_read and (following := _next_scrubber(context, spare, may_be_whole=not working)):
         wanted.append(following)
     return helper_pod_changes(observation, wanted, *_KINDS)
+
+
+def _working_scrubbers(context: ReadOnlyContext, without_node: list[VolumeRecord]) -> dict[str, PodView]:
+    """Return, by name, the unfinished scrubbers of the nodes that stay and of the volumes in `without_node`."""
+    eligible = {names.scrubber(record.name) for record in context.status.live_nodes() if record.stop is None}
+    eligible.update(map(spare_scrubber_name, without_node))
+    pods = (pod for pod in own_pods(context.observation, *_KINDS) if pod.name in eligible and not pod.deleting)
+    return {pod.name: pod for pod in pods if not scrub_outcome(context, pod).is_over}
+
+
+def _reads_whole_ledger(scrubber: PodView) -> bool:
+    return labels.WHOLE_SCRUB in scrubber.labels or kind_of(scrubber) is Kind.SPARE_SCRUBBER
+
+
+def _may_read_ledgers(context: ReadOnlyContext) -> bool:
+    """Return whether scrubbers may use the disks. Files that a recovery skipped do not wait for an idle network."""
+    if is_at_rest(context.status) or _stays_degraded(context):
+        return True
+    return not is_recovery_near(context.status) and bool(uncompared_volumes(context.status))
 
 
 def _next_scrubber(context: ReadOnlyContext, spare: list[VolumeRecord], may_be_whole: bool) -> WantedPod[Effect] | None:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from datetime import datetime, timedelta
 
-from ccf_operator.api.attempt_status import AttemptPhase
+from ccf_operator.api.attempt_status import Attempt, AttemptPhase
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.domain.context import ReadOnlyContext
@@ -38,28 +38,44 @@ def requeue_after(context: ReadOnlyContext) -> float:
     status = context.status
     if any(_may_be_ready_soon(context, record) for record in status.live_nodes()):
         return EAGER
-    own = status.operator_member
-    if own is not None and own.last_signed is not None and context.now - own.last_signed.at < SIGNED:
+    if _has_just_signed(status, context.now):
         return BUSY
     if status.is_standby:
         return STEADY if status.promotion is None else BUSY
     if _is_blocked_on_input(context):
         return _blocked_interval(status, context.now)
-    attempt = status.attempt
     if status.opening_hold is not None and status.phase is Phase.BLOCKED:
         return WAITING
-    if attempt is not None:
-        waits = attempt.phase in (AttemptPhase.AWAITING_APPROVAL, AttemptPhase.AWAITING_MEMBERS)
-        return WAITING if waits and attempt.timeline.accepted_at is None else BUSY
+    if status.attempt is not None:
+        return WAITING if _awaits_users(status.attempt) else BUSY
+    if _has_work_in_progress(context) or _may_be_electing(status, context.now):
+        return BUSY
+    return STEADY if _is_idle(status) else WAITING
+
+
+def _has_just_signed(status: NetworkStatus, now: datetime) -> bool:
+    member = status.operator_member
+    return member is not None and member.last_signed is not None and now - member.last_signed.at < SIGNED
+
+
+def _awaits_users(attempt: Attempt) -> bool:
+    waits = attempt.phase in (AttemptPhase.AWAITING_APPROVAL, AttemptPhase.AWAITING_MEMBERS)
+    return waits and attempt.timeline.accepted_at is None
+
+
+def _has_work_in_progress(context: ReadOnlyContext) -> bool:
+    status = context.status
     if status.phase is Phase.CREATING or status.start is not None or _is_rolling_out(status):
-        return BUSY
-    if any(_awaits_sender(context.observation, record) for record in status.live_nodes()):
-        return BUSY
-    if status.quorum.unseen_since is not None and context.now - status.quorum.unseen_since < ELECTION:
-        return BUSY
-    if status.phase is Phase.RUNNING and status.quorum.unseen_since is None and status.required_action is None:
-        return STEADY
-    return WAITING
+        return True
+    return any(_awaits_sender(context.observation, record) for record in status.live_nodes())
+
+
+def _may_be_electing(status: NetworkStatus, now: datetime) -> bool:
+    return status.quorum.unseen_since is not None and now - status.quorum.unseen_since < ELECTION
+
+
+def _is_idle(status: NetworkStatus) -> bool:
+    return status.phase is Phase.RUNNING and status.quorum.unseen_since is None and status.required_action is None
 
 
 def _awaits_sender(observation: Observation, record: NodeRecord) -> bool:

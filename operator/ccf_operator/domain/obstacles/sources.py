@@ -11,6 +11,7 @@ from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import AbsenceCause, NodeRecord
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource, UnexpectedAnswer
 from ccf_operator.api.pod_settings import UserAssignment
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.failure_log import suggests_full_disk
 from ccf_operator.contract.layout import STAGE
 from ccf_operator.domain.cluster.newer_formats import newer_formats
@@ -346,35 +347,61 @@ def _too_full(volume: str, message: str, missing_bytes: int | None, now: datetim
 
 def _nodes_without_space(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield obstacles for the full volumes of candidates and aborted nodes, and nearly full ones of serving nodes."""
-    status, attempt = context.status, context.status.attempt
-    candidates = attempt.candidates if attempt is not None and attempt.winner is None else ()
-    unmeasured = {one.node for one in candidates if one.missing_bytes is None}
-    configured = set(status.configuration.nodes) if status.configuration is not None else set()
     full: dict[str, str] = {}
-    for record in status.nodes:
-        volume = status.volume(record.volume)
-        use = volume_use(context, volume) if volume is not None else None
-        is_current = volume is not None and is_measured_without_node(volume)
-        if record.ended is not None and record.name in unmeasured and found_no_room(record.ended):
-            full[record.volume] = f"Node {record.name} found no space left on the volume (ENOSPC)."
-        elif record.node_id in configured and not is_current and _has_failed_to_write(status.attempt, record):
-            full[record.volume] = (
-                f"Node {record.name} could not write its ledger. The volume is probably full (ENOSPC)."
-            )
-        elif use is None or not use.is_nearly_full or has_started_since_measured(record, volume):
-            continue
-        elif record.ended is None and record.serving:
-            full[record.volume] = f"The volume will soon be full (ENOSPC). {describe_use(use)}"
-        elif (
-            record.ended is not None and describe_ccf_failure(record.ended) is not None and record.node_id in configured
-        ):
-            message = f"Node {record.name} aborted, probably on a full volume (ENOSPC). This was measured earlier."
-            if is_current:
-                message = f"Node {record.name} aborted, and the volume is out of disk space or inodes (ENOSPC)."
-            full[record.volume] = f"{message} {describe_use(use)}"
+    for record in context.status.nodes:
+        message = (
+            _describe_failed_staging(context.status.attempt, record)
+            or _describe_failed_write(context.status, record)
+            or _describe_measured_shortage(context, record)
+        )
+        if message is not None:
+            full[record.volume] = message
     for name, message in sorted(full.items()):
         about = f"PersistentVolumeClaim {name}"
         yield _obstacle(context.now, ObstacleSource.STORAGE, about, ObstacleReason.VOLUME_FULL, message)
+
+
+def _describe_failed_staging(attempt: Attempt | None, record: NodeRecord) -> str | None:
+    """Describe a candidate that found no space and did not report how much it lacks, or return None."""
+    if attempt is None or attempt.winner is not None or record.ended is None:
+        return None
+    is_unmeasured = any(one.node == record.name and one.missing_bytes is None for one in attempt.candidates)
+    if is_unmeasured and found_no_room(record.ended):
+        return f"Node {record.name} found no space left on the volume (ENOSPC)."
+    return None
+
+
+def _describe_failed_write(status: NetworkStatus, record: NodeRecord) -> str | None:
+    """Describe a node that could not write its ledger, or return None. A later measurement replaces this guess."""
+    volume = status.volume(record.volume)
+    if volume is not None and is_measured_without_node(volume):
+        return None
+    if _is_in_configuration(status, record) and _has_failed_to_write(status.attempt, record):
+        return f"Node {record.name} could not write its ledger. The volume is probably full (ENOSPC)."
+    return None
+
+
+def _describe_measured_shortage(context: ReadOnlyContext, record: NodeRecord) -> str | None:
+    """Describe a serving or aborted node whose volume was measured as nearly full, or return None."""
+    volume = context.status.volume(record.volume)
+    if volume is None:
+        return None
+    use = volume_use(context, volume)
+    if use is None or not use.is_nearly_full or has_started_since_measured(record, volume):
+        return None
+    if record.ended is None:
+        return f"The volume will soon be full (ENOSPC). {describe_use(use)}" if record.serving else None
+    if describe_ccf_failure(record.ended) is None or not _is_in_configuration(context.status, record):
+        return None
+    if is_measured_without_node(volume):
+        message = f"Node {record.name} aborted, and the volume is out of disk space or inodes (ENOSPC)."
+    else:
+        message = f"Node {record.name} aborted, probably on a full volume (ENOSPC). This was measured earlier."
+    return f"{message} {describe_use(use)}"
+
+
+def _is_in_configuration(status: NetworkStatus, record: NodeRecord) -> bool:
+    return status.configuration is not None and record.node_id in status.configuration.nodes
 
 
 def _has_failed_to_write(attempt: Attempt | None, record: NodeRecord) -> bool:

@@ -473,6 +473,17 @@ def _quorum(quorum: QuorumStatus) -> ConditionState:
 
 
 def _ledgers(context: ReadOnlyContext) -> ConditionState:
+    if (damaged := _damaged_ledgers(context)) is not None:
+        return damaged
+    if (unverified := _unverified_ledgers(context)) is not None:
+        return unverified
+    unread = sorted(volume for volume, check in spare_checks(context).items() if check.problem is not None)
+    note = f"The operator could not read {listed('volume', unread)}, which no node uses." if unread else ""
+    return ConditionState(True, "Verified", note)
+
+
+def _damaged_ledgers(context: ReadOnlyContext) -> ConditionState | None:
+    """Return why LedgersIntact is False, or None if no damage is known."""
     damaged = damaged_volumes(context.status)
     if damaged:
         volume, what = min(damaged.items())
@@ -484,6 +495,11 @@ def _ledgers(context: ReadOnlyContext) -> ConditionState:
         problem = join_sentences(_describe_damage(volume, what, len(spare)), f"No node uses volume {volume}.")
         message = Message(problem, (_discard(context, volume),))
         return ConditionState(False, "SpareVolumeDamaged", str(message))
+    return None
+
+
+def _unverified_ledgers(context: ReadOnlyContext) -> ConditionState | None:
+    """Return why LedgersIntact is Unknown, or None if the ledgers of all serving nodes are verified."""
     if not is_scrubbed(context.spec.storage):
         return ConditionState(None, "NotScrubbed", describe_no_scrubbing(context.spec.storage))
     checks = {
@@ -500,9 +516,7 @@ def _ledgers(context: ReadOnlyContext) -> ConditionState:
         return ConditionState(None, "NotVerifiedYet", skipped)
     if not checks or any(check is None or check.up_to is None for check in checks.values()):
         return ConditionState(None, "NotVerifiedYet")
-    unread = sorted(volume for volume, check in spare_checks(context).items() if check.problem is not None)
-    note = f"The operator could not read {listed('volume', unread)}, which no node uses." if unread else ""
-    return ConditionState(True, "Verified", note)
+    return None
 
 
 def _describe_damage(volume: str, damage: str, total: int) -> str:

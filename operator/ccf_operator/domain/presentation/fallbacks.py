@@ -10,6 +10,7 @@ from ccf_operator.domain.recovery.results import stage_report
 from ccf_operator.domain.volumes.ledgers import is_known_damaged
 from ccf_operator.domain.volumes.snapshots import least_snapshot
 from ccf_operator.model import names
+from ccf_operator.model.txid import TxID
 
 _EXPLANATIONS = {
     Fallback.EXCLUSIVE_VOLUME: "replay the whole ledger, because the volumes are ReadWriteOncePod",
@@ -26,19 +27,16 @@ _EXPLANATIONS = {
 def fallback_of(context: ReadOnlyContext, record: NodeRecord) -> Fallback | None:
     """Return the main reason why a node that has not finished starting needs the whole ledger, if it does."""
     status = context.status
-    least = least_snapshot(status, context.spec)
     report = stage_report(context.pod(record))
     survey = report.survey if report is not None else None
     surveyed = survey.last_signed if survey is not None else None
-    end = status.high_water_mark.tx_id if status.high_water_mark is not None else surveyed
-    has_started = record.serving or record.joined_at is not None or record.command is Command.START
-    if (has_started and not record.backfill) or end is None or end.seqno < (least or context.spec.snapshots.tx_count):
+    if not _is_starting(record) or not _is_ledger_long(context, surveyed):
         return None
     candidates = status.attempt.candidates if status.attempt is not None else ()
     candidate = next((it for it in candidates if it.node == record.name), None)
     reused = status.volume(record.volume) if record.command is Command.JOIN else None
     applies = {
-        Fallback.EXCLUSIVE_VOLUME: least is None,
+        Fallback.EXCLUSIVE_VOLUME: least_snapshot(status, context.spec) is None,
         Fallback.SNAPSHOT_FAILED: candidate and candidate.failed_snapshot,
         Fallback.SCRUB_FAILED: candidate and record.history and record.history.least_snapshot is None,
         Fallback.LEDGER_DAMAGED: (survey and not survey.sound) or (reused and is_known_damaged(reused)),
@@ -48,6 +46,20 @@ def fallback_of(context: ReadOnlyContext, record: NodeRecord) -> Fallback | None
         Fallback.NEW_VOLUME: reused and not reused.lineage,
     }
     return next((fallback for fallback in applies if applies[fallback]), None)
+
+
+def _is_starting(record: NodeRecord) -> bool:
+    """Return whether a node has yet to load an existing ledger. A backfill continues that after the node has joined."""
+    has_started = record.serving or record.joined_at is not None or record.command is Command.START
+    return not has_started or record.backfill is not None
+
+
+def _is_ledger_long(context: ReadOnlyContext, surveyed: TxID | None) -> bool:
+    """Return whether a snapshot would save time. `surveyed` is the end of the ledger that the node has found."""
+    mark = context.status.high_water_mark
+    end = mark.tx_id if mark is not None else surveyed
+    least = least_snapshot(context.status, context.spec) or context.spec.snapshots.tx_count
+    return end is not None and end.seqno >= least
 
 
 def describe_fallbacks(status: NetworkStatus) -> list[str]:

@@ -120,6 +120,11 @@ def advise_on_suspected_loss(context: ReadOnlyContext, observed: ServiceView) ->
     followed = {testimony.primary for testimony in observed.testimonies()}
     if primaries := [node for node in unrecorded_nodes(context, observed).foreign if node in followed]:
         return _move_foreign_primary(context, primaries[0])
+    return _advise_on_possible_voters(context, observed)
+
+
+def _advise_on_possible_voters(context: ReadOnlyContext, observed: ServiceView) -> Message:
+    """Advise on the nodes that may still vote. If only joiners remain, it is enough to terminate those."""
     starting = [
         record
         for record in service_joiners(context.status)
@@ -130,6 +135,11 @@ def advise_on_suspected_loss(context: ReadOnlyContext, observed: ServiceView) ->
         return _end_starting(context, starting)
     if silent and not observed.answers and all(waits_for_ended_target(context, record) for record in silent):
         return _end_pending(context, silent)
+    return _check_before_recovery(context, observed, silent)
+
+
+def _check_before_recovery(context: ReadOnlyContext, observed: ServiceView, silent: Sequence[NodeRecord]) -> Message:
+    """Advise on what to check before starting a recovery: the network, the Kubernetes nodes, or both."""
     living = [record for record in silent if is_reported_running(context, record)]
     maybe_lost = [record for record in silent if record not in living]
     if living:

@@ -132,7 +132,7 @@ async def exclude(kubectl: Kubectl, name: NetworkName, volume: Volume, deciding:
 async def start(kubectl: Kubectl, name: NetworkName, deciding: DecidingOptions) -> None:
     """Start one recovery now, in any recovery mode.
 
-    Use this command for a drill, or when no recovery starts automatically. Unless the quorum is already permanently
+    Use this command to rehearse, or when no recovery starts automatically. Unless the quorum is already permanently
     lost, the operator first terminates all nodes, which stops the service. The recovery starts when their termination
     is proven.
     """

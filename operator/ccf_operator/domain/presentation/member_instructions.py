@@ -92,7 +92,7 @@ def how_to_submit_shares(commands: NetworkCommands, governance: GovernanceStatus
     """Return the step that names the members who can submit a recovery share next."""
     missing = yet_to_submit(governance)
     who = f" (not yet submitted: {_listed(missing)})" if missing else ""
-    return Step(f"The recovery members must submit their recovery shares{who}:", commands.plugin("submit-share"))
+    return Step(f"Recovery members without an agent must submit their shares{who}:", commands.plugin("submit-share"))
 
 
 def yet_to_submit(governance: GovernanceStatus | None) -> list[str]:

@@ -190,7 +190,7 @@ def _describe_awaited_step(context: ReadOnlyContext, service: ServiceView, await
             )
             steps = [
                 *how_to_open(commands, governance, identities),
-                Step("After the proposal passes, the recovery members must submit their recovery shares:", submit),
+                Step("After the proposal passes, recovery members without an agent must submit their shares:", submit),
             ]
             return (
                 Message(

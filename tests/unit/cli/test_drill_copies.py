@@ -7,7 +7,7 @@ import pytest
 from ccf_operator.api.restore_status import RestoreDrillStatus
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.cli.cluster.kubectl import Kubectl
-from ccf_operator.cli.drill.copies import find_copies, former_locations
+from ccf_operator.cli.drill.copies import find_copies
 from ccf_operator.cli.drill.copy_checks import judge_age, judge_service
 from ccf_operator.cli.drill.original import Original, read_original
 from ccf_operator.cli.errors import Failure
@@ -29,17 +29,17 @@ SNAPSHOT = related("CCFBackup", {"volumeSnapshot": {}}, "disk", txID="2.95", com
 ARCHIVE = related("CCFArchive", txID="2.100")
 
 
-def schedule(times="0 2 * * *", destination=BUCKET):
-    return related("CCFBackupSchedule", destination, spec={"schedule": times})
+def schedule(times="0 2 * * *", destination=BUCKET, suspend=False):
+    return related("CCFBackupSchedule", destination, spec={"schedule": times, "suspend": suspend})
 
 
 def restores(original, skip_archive=False):
-    return [copy.restore for copy in find_copies(original, skip_archive=skip_archive)]
+    return [copy.restore for copy in find_copies(original, skip_archive=skip_archive)[0]]
 
 
 def judged(judge, objects, status, **found):
     original = Original("bank", "prod", {}, objects, status=status and NetworkStatus(**status), read_at=NOW)
-    [copy] = find_copies(original, skip_archive=False)
+    [copy], _ = find_copies(original, skip_archive=False)
     return judge(original, copy, RestoreDrillStatus.model_validate(found)).result
 
 
@@ -62,7 +62,38 @@ def test_each_location_is_read_once_starting_with_the_furthest(objects, skip_arc
 def test_a_location_that_its_schedule_has_left_is_only_listed():
     old = related("CCFBackup", ELSEWHERE, spec={"schedule": {}}, completedAt="2025-01-01T00:00:00Z")
     original = Original("bank", "prod", {}, [old, BACKUP, schedule()])
-    assert (restores(original), former_locations(original)) == ([FROM_BACKUP], [ELSEWHERE])
+    assert restores(original) == [FROM_BACKUP]
+    assert "no schedule writes" in find_copies(original, skip_archive=False)[1][0]
+
+
+@pytest.mark.parametrize(
+    ("status", "unused", "is_tested"),
+    [
+        pytest.param({"service": {"publicKey": "a"}}, schedule(), True, id="overdue"),
+        pytest.param({"service": {"publicKey": "a"}}, schedule("@monthly"), False, id="not due yet"),
+        pytest.param({"archive": {"role": "Standby"}}, schedule(), False, id="standby"),
+        pytest.param(None, schedule("@monthly"), True, id="bucket of a lost cluster"),
+        pytest.param(None, schedule(destination={"volumeSnapshot": {}}), False, id="snapshots of a lost cluster"),
+    ],
+)
+def test_a_schedule_without_a_backup_is_either_tested_or_listed(status, unused, is_tested):
+    original = Original("bank", "prod", {}, [ARCHIVE, unused], status=status and NetworkStatus(**status), read_at=NOW)
+    copies, untested = find_copies(original, skip_archive=False)
+    assert (len(copies), len(untested)) == ((2, 0) if is_tested else (1, 1))
+
+
+def test_of_two_backups_with_the_same_end_the_later_one_comes_first():
+    later = related("CCFBackup", txID="2.95", completedAt="2026-01-04T00:00:00Z")
+    objects = [schedule(destination={"volumeSnapshot": {}}), SNAPSHOT, later]
+    assert restores(Original("bank", "prod", {}, objects)) == [FROM_BACKUP, FROM_SNAPSHOT]
+
+
+def test_a_schedule_does_not_hide_the_source_of_a_planned_restore():
+    assert {"source": ELSEWHERE} in restores(Original("bank", "prod", {"restore": {"source": ELSEWHERE}}, [schedule()]))
+
+
+def test_an_archive_does_not_vouch_for_itself():
+    assert judged(judge_service, [related("CCFArchive", serviceKey="a")], None, serviceKey="a") == "skipped"
 
 
 def test_a_manifest_that_restores_an_archive_is_tested_with_that_archive():
@@ -123,10 +154,12 @@ def committed(hours_ago=0, phase="Running"):
         pytest.param([schedule()], committed(), "2.100", 37, "failure", id="missed a night"),
         pytest.param([schedule("0 14 * * *")], committed(), "2.100", 25, "pass", id="next one may be running"),
         pytest.param([schedule(), schedule("@hourly")], committed(), "2.100", 13, "failure", id="two schedules"),
+        pytest.param([schedule(suspend=True)], committed(), "2.100", 37, "failure", id="suspended"),
+        pytest.param([schedule(), schedule("@hourly", suspend=True)], committed(), "2.100", 13, "pass", id="replaced"),
         pytest.param([schedule("99 2 * * *")], committed(), "2.100", 1, "failure", id="invalid schedule"),
         pytest.param([schedule()], committed(99), "2.200", 61, "pass", id="idle"),
         pytest.param([schedule()], committed(50), "2.100", 61, "failure", id="idle after more writes"),
-        pytest.param([schedule()], committed(50, "Blocked"), "2.100", 61, "pass", id="blocked since then"),
+        pytest.param([schedule()], committed(50, "Blocked"), "2.100", 61, "skipped", id="blocked since then"),
         pytest.param([schedule()], committed(2, "Blocked"), "2.100", 61, "failure", id="blocked much later"),
         pytest.param([schedule()], None, "2.100", 61, "skipped", id="gone"),
         pytest.param([BACKUP], committed(), "2.90", 61, "skipped", id="manual backup"),

@@ -32,8 +32,8 @@ def obstacle(source, reason, message=""):
     return {"obstacles": [{"source": source, "object": "Pod p", "reason": reason, "message": message, "since": TIME}]}
 
 
-def condition(kind, reason):
-    return {"conditions": [{"type": kind, "status": "True", "reason": reason, "lastTransitionTime": TIME}]}
+def condition(kind, reason, status="True"):
+    return {"conditions": [{"type": kind, "status": status, "reason": reason, "lastTransitionTime": TIME}]}
 
 
 READY = condition("Ready", "Serving")
@@ -90,6 +90,9 @@ def failed(result):
     [
         pytest.param(RUNNING, Exit.DONE, Exit.DONE, id="running"),
         pytest.param(RECOVERING, Exit.NOT_NOW, Exit.NOT_NOW, id="recovering"),
+        pytest.param({"reason": "Restoring"}, Exit.NOT_NOW, Exit.NOT_NOW, id="restoring"),
+        pytest.param(RUNNING | {"reason": "CommitsStalled"}, Exit.CHECK_FAILED, Exit.DONE, id="commits nothing"),
+        pytest.param(condition("Recoverable", "VolumesMissing", "False"), Exit.CHECK_FAILED, Exit.DONE, id="no PVC"),
         pytest.param(STUCK | NO_ZONE, Exit.CHECK_FAILED, Exit.DONE, id="stuck"),
         pytest.param(STUCK | NO_CPU, Exit.NOT_NOW, Exit.NOT_NOW, id="lacks room"),
         pytest.param(STUCK | NO_CPU | {"phase": "Blocked"}, Exit.CHECK_FAILED, Exit.DONE, id="blocked"),
@@ -119,6 +122,7 @@ def test_a_drill_does_not_start_while_another_network_recovers(cluster, drill):
     [
         (NO_CPU, [], Exit.NOT_NOW, "open"),
         (obstacle("APIServer", "QuotaExceeded"), ["--from-backup"], Exit.NOT_NOW, "recover-copy"),
+        ({"requiredAction": None}, ["--from-backup"], Exit.NOT_NOW, "recover-copy"),
         (NO_ZONE, [], Exit.CHECK_FAILED, "recheck-original"),
     ],
 )
@@ -157,7 +161,7 @@ def test_one_location_does_not_hide_another(broken, passed, fault, cluster, dril
 
 def test_a_location_without_a_backup_fails_next_to_an_intact_one(cluster, drill):
     cluster.put(OFF_SITE)
-    cluster.put(related("CCFBackupSchedule", {"volumeSnapshot": {}}))
+    cluster.put(related("CCFBackupSchedule", {"volumeSnapshot": {}}, spec={"schedule": "@daily"}))
     assert [copy["passed"] for copy in drill(Exit.CHECK_FAILED, "--from-backup")["copies"]] == [True, False]
 
 
@@ -204,6 +208,7 @@ def test_a_check_that_a_recovery_depends_on_fails_the_drill_or_is_listed(check):
     with pytest.raises(Failure, match="It is broken"):
         judge_findings(network(is_site=True), [Finding(check, Result.FAILURE, "It is broken.")])
     assert check in describe_skipped(network(is_site=True), [Finding(check, Result.SKIPPED, "")])[0]
+    assert check in judge_findings(network(is_site=True), [Finding(check, Result.WARNING, "")])
 
 
 @pytest.mark.parametrize("check", ["pod.copier", "backup.schedule", "archive.ready"])

@@ -13,7 +13,6 @@ from ccf_operator.cli.cluster.connectivity import Route
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import message_console
-from ccf_operator.cli.drill.copies import find_copies
 from ccf_operator.cli.drill.copy_plan import plan_copies
 from ccf_operator.cli.drill.dry_runs import volume_sizes
 from ccf_operator.cli.drill.inventory import Inventory, find_drills, new_name
@@ -103,7 +102,7 @@ def _check_usage(name: str | None, options: DrillOptions, *, clean_up: bool) -> 
 async def _plan(original: Original, inventory: Inventory, options: DrillOptions, route: Route, out: Console) -> Plan:
     plan = await begin_plan(original, inventory, options, route, out)
     if options.from_backup:
-        plan_copies(plan, original, find_copies(original, skip_archive=options.skip_archive))
+        plan_copies(plan, original, skip_archive=options.skip_archive)
     else:
         sizes = await volume_sizes(inventory.kubectl, plan.networks[0].network())
         plan_twin(plan, original, options.prefix, sizes)

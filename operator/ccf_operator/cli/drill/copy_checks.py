@@ -13,13 +13,11 @@ from ccf_operator.api.restore_status import RestoreDrillStatus
 from ccf_operator.api.service_status import HighWaterMark, ServiceStatus
 from ccf_operator.cli.cluster.kubectl import Object
 from ccf_operator.cli.cluster.tolerant_reading import read_spec
-from ccf_operator.cli.drill.copies import Copy
+from ccf_operator.cli.drill.copies import Copy, is_overdue
 from ccf_operator.cli.drill.locations import SNAPSHOT
 from ccf_operator.cli.drill.original import Original
 from ccf_operator.cli.preflight.findings import Finding, Result
 from ccf_operator.domain.archive.health import TOLERATED_LAG
-from ccf_operator.domain.backups.schedule_health import overdue_at
-from ccf_operator.domain.backups.timetable import InvalidTimetable, parse_timetable
 from ccf_operator.domain.presentation.reasons import Runbook
 from ccf_operator.model.identity import BadCertificate, key_fingerprint
 
@@ -38,7 +36,8 @@ def judge_service(original: Original, copy: Copy, found: RestoreDrillStatus) -> 
         return _other_ledger(copy, f"another service ({found.service_key[:8]}) than network {original.name}")
     if service is not None:
         return _judge_branch(service, copy, found)
-    if found.service_key == copy.recorded.get("serviceKey"):
+    # A CCFArchive is no evidence, because a standby reports whatever it reads from the same bucket.
+    if not copy.is_archive and found.service_key == copy.recorded.get("serviceKey"):
         return _SAME_SERVICE
     return _service_unknown(copy, f"this cluster has no record of its service key, {found.service_key[:8]}")
 
@@ -48,7 +47,7 @@ def _judge_branch(service: ServiceStatus, copy: Copy, found: RestoreDrillStatus)
     if found.service_key == service.public_key:
         return _SAME_SERVICE
     if found.tx_id and service.create_tx_id and found.tx_id.seqno >= service.create_tx_id.seqno:
-        return _other_ledger(copy, "transactions that are not part of this service's ledger")
+        return _other_ledger(copy, "transactions that this service lacks. A recovery may have dropped them")
     predecessors = _known_predecessors(service)
     if found.service_key in predecessors:
         return _SAME_SERVICE
@@ -66,7 +65,7 @@ def _known_predecessors(service: ServiceStatus) -> set[str | None]:
 
 
 def _other_ledger(copy: Copy, what: str) -> Finding:
-    fix = "Check the bucket and the prefix. If they are right, write this network's copies to an unused prefix."
+    fix = "Keep those files. Check the location, and give this network an unused prefix if it cannot write there."
     return Finding(_SERVICE, Result.FAILURE, f"The {copy.title} holds {what}.", fix)
 
 
@@ -96,14 +95,15 @@ def judge_age(original: Original, copy: Copy, found: RestoreDrillStatus) -> Find
         return Finding(_AGE, Result.FAILURE, f"{behind} The archive's interval does not explain that.", fix)
     if written_at is None or not copy.schedules:
         return _age_unknown(copy, "no schedule writes there")
-    # A service that is down cannot be backed up.
-    served_until = mark.seen_at if original.is_down else original.read_at
-    for schedule in copy.schedules:
-        if _has_missed_a_backup(schedule, written_at, served_until):
-            missed = f"CCFBackupSchedule {schedule['metadata']['name']} should have written a newer backup."
-            fix = f"Check that the schedule is not suspended or failing. See {Runbook.BACKUP_OVERDUE.path}."
-            return Finding(_AGE, Result.FAILURE, f"{behind} {missed}", fix)
-    return _RECENT
+    active = [raw for raw in copy.schedules if not raw["spec"].get("suspend")]
+    overdue = [raw for raw in active or copy.schedules if is_overdue(raw, written_at, original.read_at)]
+    if not overdue:
+        return _RECENT
+    if original.is_down and not any(is_overdue(raw, written_at, mark.seen_at) for raw in overdue):
+        return _age_unknown(copy, "the network may have been down when the next one was due")
+    missed = f"CCFBackupSchedule {overdue[0]['metadata']['name']} should have written a newer backup."
+    fix = f"Check that the schedule is not suspended or failing. See {Runbook.BACKUP_OVERDUE.path}."
+    return Finding(_AGE, Result.FAILURE, f"{behind} {missed}", fix)
 
 
 def tolerated_lag(archive: Object) -> timedelta:
@@ -122,15 +122,6 @@ def _written_at(copy: Copy, found: RestoreDrillStatus) -> datetime | None:
 def _was_cut_off(original: Original, mark: HighWaterMark, written_at: datetime | None, lag: timedelta) -> bool:
     """Return whether an archive grew until the service went down. The drill has waited for any other to catch up."""
     return original.is_down and written_at is not None and mark.seen_at <= written_at + lag
-
-
-def _has_missed_a_backup(schedule: Object, written_at: datetime, now: datetime) -> bool:
-    try:
-        timetable = parse_timetable(schedule["spec"]["schedule"], schedule["spec"].get("timeZone"), now)
-    except InvalidTimetable:
-        return True
-    deadline = overdue_at(timetable, None, written_at)
-    return deadline is not None and deadline < now
 
 
 def _age_unknown(copy: Copy, why: str) -> Finding:

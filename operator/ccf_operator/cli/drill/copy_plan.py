@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
@@ -12,21 +11,23 @@ from ccf_operator.api.spec import Storage
 from ccf_operator.cli.cluster import waiting
 from ccf_operator.cli.cluster.kubectl import Kubectl, Object
 from ccf_operator.cli.cluster.network import ARCHIVES
-from ccf_operator.cli.drill.copies import Copy, former_locations, why_missing
+from ccf_operator.cli.drill.copies import Copy, find_copies, why_missing
 from ccf_operator.cli.drill.copy_checks import judge_age, judge_service, tolerated_lag
 from ccf_operator.cli.drill.exercises import Exercises
 from ccf_operator.cli.drill.inventory import Inventory, new_name
 from ccf_operator.cli.drill.locations import address
 from ccf_operator.cli.drill.original import Original
 from ccf_operator.cli.drill.plan import KEYS_ADVICE, Plan
+from ccf_operator.cli.drill.real_recoveries import real_networks, refuse_start
 from ccf_operator.cli.drill.step import Step
 from ccf_operator.cli.drill.verdicts import describe_copy
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.preflight.findings import Result
 
 
-def plan_copies(plan: Plan, original: Original, copies: Sequence[Copy]) -> None:
+def plan_copies(plan: Plan, original: Original, *, skip_archive: bool) -> None:
     """Complete the plan with a step for each copy."""
+    copies, untested = find_copies(original, skip_archive=skip_archive)
     [first] = plan.networks
     first.spec["restoreDrill"] = copies[0].restore
     for copy in copies:
@@ -37,14 +38,23 @@ def plan_copies(plan: Plan, original: Original, copies: Sequence[Copy]) -> None:
     size = first.spec.get("storage", {}).get("size", Storage().size)
     plan.volumes.append(f"The drill needs one volume of {size} for each copy, {len(copies)} in total.")
     plan.untested.append(f"Decryption of the private ledger, because the drill uses no recovery share. {KEYS_ADVICE}")
-    if original.archive is not None and not any(copy.is_archive for copy in copies):
-        plan.untested.append("The archive, because of --skip-archive.")
-    for location in former_locations(original):
-        plan.untested.append(f"The backups in {address(location)}, because no schedule writes there any more.")
+    plan.untested += untested
+    restore = original.spec.get("restore", {})
+    if "backup" in restore or "txID" in restore.get("archive", {}):
+        plan.untested.append("The backup or TxID that spec.restore names, because the drill restores the newest.")
 
 
 async def _test(plan: Plan, original: Original, copy: Copy, result: Object) -> str:
     """Recover a copy and judge it. `result` is its item in `plan.copies`."""
+    try:
+        return await _recover_and_judge(plan, original, copy, result)
+    except Failure as failure:
+        if failure.code is Exit.CHECK_FAILED and copy.writer is not None and not copy.is_archive and not copy.schedules:
+            failure.fix += f" The drill tests this location while CCFBackup {copy.writer['metadata']['name']} exists."
+        raise
+
+
+async def _recover_and_judge(plan: Plan, original: Original, copy: Copy, result: Object) -> str:
     if why := why_missing(original, copy):
         raise Failure(Exit.CHECK_FAILED, why, "Create a backup in that location.")
     network = plan.networks[0] if result is plan.copies[0] else await _next_network(plan, copy)
@@ -65,6 +75,8 @@ async def _next_network(plan: Plan, copy: Copy) -> Exercises:
     previous = plan.networks[-1]
     await previous.inventory.require_record()
     await previous.inventory.delete_network()
+    for network in await real_networks(previous.inventory.kubectl):
+        refuse_start(network)
     # Its record needs no heartbeat. No other run deletes anything while that of the first record continues.
     inventory = Inventory(previous.inventory.kubectl, new_name(), previous.inventory.timeout)
     plan.networks.append(replace(previous, inventory=inventory, spec=previous.spec | {"restoreDrill": copy.restore}))

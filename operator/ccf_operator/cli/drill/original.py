@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
+from ccf_operator.api.reasons import Reason
 from ccf_operator.api.service_status import HighWaterMark, ServiceStatus, Verdict
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, Object
@@ -97,6 +98,8 @@ class Original:
 def is_down(status: NetworkStatus) -> bool:
     """Return whether a network has stopped serving, as far as the operator can see."""
     if status.phase in (Phase.RECOVERING, Phase.AWAITING_MEMBERS, Phase.BLOCKED, Phase.DELETING):
+        return True
+    if status.reason in (Reason.RESTORING, Reason.AWAITING_TAKEOVER, Reason.COMMITS_STALLED):
         return True
     return status.quorum.verdict in (Verdict.SUSPECTED, Verdict.LOST)
 

@@ -15,12 +15,13 @@ from ccf_operator.cli.drill.twin import mounted_volumes
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.preflight.checklist import Checklist
 from ccf_operator.cli.preflight.findings import Finding, Result
+from ccf_operator.cli.preflight.ledgers import judge_volumes
 from ccf_operator.cli.preflight.manifest import Manifest
 from ccf_operator.cli.preflight.reads import Cluster
 from ccf_operator.cli.preflight.references import check_references
 from ccf_operator.domain.presentation.conditions import ConditionType
 from ccf_operator.model import labels
-from ccf_operator.model.command_lines import plugin_command
+from ccf_operator.model.command_lines import NetworkCommands, plugin_command
 
 _SHOWN_BY_THE_TWIN = ("operator.", "placement.")
 _NOT_PART_OF_A_RECOVERY = (
@@ -71,25 +72,35 @@ def require_recoverable_state(network: Network) -> None:
     for condition in status.conditions:
         if condition.type == ConditionType.RECOVERABLE and condition.reason == Reason.ARCHIVE_UNREACHABLE:
             raise _would_stop(network, condition.message, see_status)
+    volumes = judge_volumes(status, NetworkCommands(network.name, network.namespace))
+    if volumes.result is Result.FAILURE:
+        raise _would_stop(network, volumes.message, see_status)
 
 
 def judge_findings(network: Network, findings: Sequence[Finding]) -> str:
-    """Raise Failure for a failed check that a recovery depends on. Return the messages of the other failed checks."""
+    """Raise Failure for a failed check that a recovery depends on. Return a remark about other problems."""
     failed = [finding for finding in findings if finding.result is Result.FAILURE]
     for finding in failed:
         if _concerns_recovery(network, finding):
             raise _would_stop(network, finding.message, finding.fix or "")
-    return " ".join(dict.fromkeys(finding.message for finding in failed))
+    remarks = list(dict.fromkeys(finding.message for finding in failed))
+    if warned := _checks_with(Result.WARNING, network, findings):
+        remarks.append(f"These checks have warnings: {warned}. Run: {plugin_command('check', network.name)}")
+    return " ".join(remarks)
 
 
 def describe_skipped(network: Network, findings: Sequence[Finding]) -> list[str]:
     """Return an item for the list of what was not tested, if a check that concerns a recovery was skipped."""
-    skipped = (finding for finding in findings if finding.result is Result.SKIPPED)
-    checks = sorted({finding.id for finding in skipped if _concerns_recovery(network, finding)})
+    checks = _checks_with(Result.SKIPPED, network, findings)
     if not checks:
         return []
     command = plugin_command("check", network.name)
-    return [f"These checks of {network.name}: {', '.join(checks)}. To see what they need, run: {command}"]
+    return [f"These checks of {network.name}: {checks}. To see what they need, run: {command}"]
+
+
+def _checks_with(result: Result, network: Network, findings: Sequence[Finding]) -> str:
+    relevant = (finding for finding in findings if _concerns_recovery(network, finding))
+    return ", ".join(sorted({finding.id for finding in relevant if finding.result is result}))
 
 
 def _concerns_recovery(network: Network, finding: Finding) -> bool:

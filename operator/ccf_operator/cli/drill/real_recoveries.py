@@ -6,6 +6,7 @@ import re
 from contextlib import suppress
 
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource
+from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import Actor
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.cli.cluster.kubectl import Kubectl
@@ -33,27 +34,29 @@ async def real_networks(kubectl: Kubectl) -> list[Network]:
 def refuse_start(network: Network) -> None:
     """Raise Failure if the network is recovering.
 
-    A recovery that waits for an administrator does not count, because that person may need to test the backups.
+    A recovery that waits for an administrator counts only if it lacks room. That person may need to test the backups.
     """
-    give_way(network)
-    action = network.status.required_action
-    waits_for_person = action is not None and action.actor is Actor.PERSON
-    if _is_recovering(network.status) and not waits_for_person:
-        raise Failure(Exit.NOT_NOW, f"Network {network.name} is recovering, so the drill did not start.", _LATER)
+    status = network.status
+    waits_for_person = status.required_action is not None and status.required_action.actor is Actor.PERSON
+    if _is_recovering(status) and (not waits_for_person or any(map(_is_lack_of_room, status.obstacles))):
+        why = f"Network {network.name} is recovering, and may need the resources that the drill would take."
+        raise Failure(Exit.NOT_NOW, why, f"{_LATER} To test the backups now, use --filename in another cluster.")
 
 
 def give_way(network: Network) -> None:
     """Raise Failure if the network's recovery lacks something that a drill uses."""
-    if not _is_recovering(network.status):
-        return
-    for obstacle in filter(_is_lack_of_room, network.status.obstacles):
+    obstacle = next(filter(_is_lack_of_room, network.status.obstacles), None)
+    if obstacle is not None and _is_recovering(network.status):
         why = f"The drill stopped, because the recovery of network {network.name} needs its resources."
         raise Failure(Exit.NOT_NOW, f"{why} {obstacle.object}: {obstacle.message}", _LATER)
 
 
 def _is_recovering(status: NetworkStatus) -> bool:
-    has_begun = status.attempt is not None or status.start is not None or status.promotion is not None
-    return has_begun and status.phase is not Phase.BLOCKED
+    if status.phase is Phase.BLOCKED:
+        return False
+    if status.reason == Reason.RESTORING:
+        return True
+    return status.attempt is not None or status.start is not None or status.promotion is not None
 
 
 def _is_lack_of_room(obstacle: Obstacle) -> bool:

@@ -154,8 +154,8 @@ def forget_kept_generations(history):
         history.cluster.annotate_claim(claim.name, claim.uid, write_annotation(annotation), labels.VOLUME_ANNOTATION)
 
 
-def test_unread_volume_is_not_redundant_if_the_recovery_had_to_trust_the_disks():
-    history = opened(trusted=True)
+def open_without_reading_a_volume(history):
+    """Cut the power, and open a service that relies on two trusted disks. Return the name of the third volume."""
     *rebooted, unread = history.processes()
     history.cluster.power_off(unread.machine)
     for pod in rebooted:
@@ -164,6 +164,46 @@ def test_unread_volume_is_not_redundant_if_the_recovery_had_to_trust_the_disks()
     run_for(history, 600, 20, lambda: is_awaiting_members(history))
     history.accept()
     history.submit_shares()
+    return unread.volume
+
+
+def test_unread_volume_is_not_redundant_if_the_recovery_had_to_trust_the_disks():
+    history = opened(trusted=True)
+    unread = open_without_reading_a_volume(history)
     reconcile_until(history, lambda: history.status.attempt is None)
     assert history.status.service.approved_loss is None
-    assert history.status.volume(unread.volume).continued_by is None
+    assert history.status.volume(unread).continued_by is None
+
+
+def test_unread_volume_is_not_redundant_if_a_service_on_trusted_disks_opened_unobserved():
+    history = opened(trusted=True)
+    unread = open_without_reading_a_volume(history)
+    history.pass_time(2)
+    kill(history)
+    run_for(history, 600, 20, lambda: history.status.recoveries == 1)
+    history.run_to_completion()
+    assert history.status.recoveries == 2
+    assert not any(past.approval for past in history.status.history)
+    assert not is_redundant(history, unread)
+
+
+def is_redundant(history, name):
+    volume = history.status.volume(name)
+    return history.status.service.public_key in (volume.service, volume.continued_by) and not volume.kept_generations
+
+
+def test_spares_of_an_earlier_service_stay_redundant_after_an_unobserved_opening():
+    history = opened()
+    upgrade(history, 1)
+    spares = set(history.cluster.claims) - {node.volume for node in history.status.live_nodes()}
+    kill(history)
+    history.run_to_completion()
+    kill(history)
+    reconcile_until(history, lambda: is_awaiting_members(history))
+    history.accept()
+    history.submit_shares()
+    history.pass_time(2)
+    kill(history)
+    history.run_to_completion()
+    assert history.status.recoveries == 3
+    assert {is_redundant(history, spare) for spare in spares} == {True}

@@ -120,11 +120,19 @@ def is_continued_by_winner(context: ReadOnlyContext, volume: VolumeRecord) -> bo
     if is_old_service_discarded(attempt, context.uid) or may_hold_later_service(attempt, volume):
         return False
     if volume.service != attempt.base_service:
-        return True  # Every ledger of a service contains all that it recovered.
+        return is_continued_by_any_successor(volume, attempt.base_service)
     if (survey := _survey_of(attempt, volume)) is not None:
         return ends_within(survey, attempt.base_service, context.winner.tx_id)
     is_judged = attempt.pinned is None and context.claim(volume.name) is not None
     return is_judged and is_provably_older(context, volume) and not may_reduce_loss(context, volume)
+
+
+def is_continued_by_any_successor(volume: VolumeRecord, service: str | None) -> bool:
+    """Return whether no recovery of `service` can drop a committed transaction of a volume.
+
+    That holds for a volume which `service` itself continues, because each of its ledgers has all that it recovered.
+    """
+    return volume.service != service and volume.continued_by == service and not volume.possibly_opened
 
 
 def may_hold_later_service(attempt: Attempt, volume: VolumeRecord) -> bool:

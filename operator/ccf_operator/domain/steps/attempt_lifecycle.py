@@ -29,7 +29,11 @@ from ccf_operator.domain.nodes.termination import describe_ccf_failure, may_have
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.recovery.crashes import find_crash
 from ccf_operator.domain.recovery.next_attempt import new_attempt
-from ccf_operator.domain.recovery.older_volumes import is_continued_by_winner, may_hold_later_service
+from ccf_operator.domain.recovery.older_volumes import (
+    is_continued_by_any_successor,
+    is_continued_by_winner,
+    may_hold_later_service,
+)
 from ccf_operator.domain.recovery.recovered_network import snapshot_that_joiners_lack
 from ccf_operator.domain.recovery.transitions import AttemptState, check
 from ccf_operator.domain.rollout.fallback import fallback_events
@@ -84,6 +88,7 @@ def record_prior_network(draft: Draft, opening: Opening) -> None:
     attempt, winner = draft.attempt, draft.winner
     forget_prior_network(draft, opening)
     draft.status.prior_networks.append(_lost_network(draft, opening))
+    _mark_continued_volumes(draft)
     if opening is Opening.POSSIBLE:
         return
     for record in draft.status.nodes:
@@ -91,6 +96,17 @@ def record_prior_network(draft: Draft, opening: Opening) -> None:
         part = record.name == winner.node or record.command is Command.JOIN
         if volume is not None and record.attempt == attempt.number and part and _may_have_written(record):
             volume.possibly_opened = sorted({*volume.possibly_opened, record.generation})
+
+
+def _mark_continued_volumes(draft: Draft) -> None:
+    """Record which volumes of the old service the winner continues, while the attempt still has the evidence.
+
+    The mark has no effect until the winner's service is adopted. A volume of an earlier service keeps its current mark,
+    which it needs if that never happens.
+    """
+    for volume in draft.status.volumes:
+        if volume.service == draft.attempt.base_service and is_continued_by_winner(draft, volume):
+            volume.continued_by = draft.winner.public_key
 
 
 def _may_have_written(record: NodeRecord) -> bool:
@@ -163,10 +179,8 @@ def adopt_prior_network(draft: Draft) -> None:
     status, found = draft.status, draft.status.prior_network(Opening.POSSIBLE)
     if found is None:
         return
-    past = next((past for past in status.history if past.number == found.attempt), None)
-    was_lossless = past is not None and not (past.approval and past.approval.possible_loss)
     for spare in status.volumes:
-        if was_lossless and status.service.public_key in (spare.service, spare.continued_by):
+        if is_continued_by_any_successor(spare, status.service.public_key):
             spare.continued_by = found.public_key
     _replace_service(status.service, found.public_key, found.certificate, found.recovery_count, draft.now)
     status.configuration, status.high_water_mark = found.configuration, None

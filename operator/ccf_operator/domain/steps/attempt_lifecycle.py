@@ -20,8 +20,8 @@ from ccf_operator.api.attempt_status import (
 )
 from ccf_operator.api.decision import STARTING_ACTIONS, DecisionState
 from ccf_operator.api.event_reasons import EventReason
-from ccf_operator.api.node_status import Command, NodeRecord, StopReason, TerminationEvidence
-from ccf_operator.api.service_status import Configuration, QuorumStatus, ServiceStatus
+from ccf_operator.api.node_status import NodeRecord, StopReason, TerminationEvidence
+from ccf_operator.api.service_status import QuorumStatus, ServiceStatus
 from ccf_operator.ccf.states import ServiceState
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.draft import Draft
@@ -34,6 +34,7 @@ from ccf_operator.domain.recovery.older_volumes import (
     is_continued_by_winner,
     may_hold_later_service,
 )
+from ccf_operator.domain.recovery.prior_network import as_prior_network, winner_and_joiners
 from ccf_operator.domain.recovery.recovered_network import snapshot_that_joiners_lack
 from ccf_operator.domain.recovery.transitions import AttemptState, check
 from ccf_operator.domain.rollout.fallback import fallback_events
@@ -85,16 +86,14 @@ def record_prior_network(draft: Draft, opening: Opening) -> None:
     that is. If it is `Doubtful`, also mark the generations that the network's nodes may have written, so that the next
     candidates check them for an opening.
     """
-    attempt, winner = draft.attempt, draft.winner
     forget_prior_network(draft, opening)
-    draft.status.prior_networks.append(_lost_network(draft, opening))
+    draft.status.prior_networks.append(as_prior_network(draft, opening))
     _mark_continued_volumes(draft)
     if opening is Opening.POSSIBLE:
         return
-    for record in draft.status.nodes:
+    for record in winner_and_joiners(draft):
         volume = draft.status.volume(record.volume)
-        part = record.name == winner.node or record.command is Command.JOIN
-        if volume is not None and record.attempt == attempt.number and part and _may_have_written(record):
+        if volume is not None and _may_have_written(record):
             volume.possibly_opened = sorted({*volume.possibly_opened, record.generation})
 
 
@@ -132,43 +131,12 @@ def discard_prior_network(draft: Draft) -> None:
 
 def keep_recovered_ledgers(draft: Draft) -> None:
     """Keep what the attempt's own service wrote, because an administrator has chosen the old service instead."""
-    _keep_ledgers(draft, _lost_network(draft, Opening.POSSIBLE))
+    _keep_ledgers(draft, as_prior_network(draft, Opening.POSSIBLE))
 
 
 def _keep_ledgers(draft: Draft, network: PriorNetwork) -> None:
     for volume in draft.status.volumes:
         volume.kept_generations = also_kept(volume, network.lineages.get(volume.name, ()))
-
-
-def _lost_network(context: ReadOnlyContext, opening: Opening) -> PriorNetwork:
-    attempt, winner = context.attempt, context.winner
-    chosen = next(c for c in attempt.candidates if c.volume == winner.volume)
-    started = [
-        record
-        for record in context.status.nodes
-        if record.attempt == attempt.number
-        and (record.ended is None or record.ended.evidence is not TerminationEvidence.NEVER_STARTED)
-    ]
-    joiners = [record for record in started if record.command is Command.JOIN]
-    part = [record for record in started if record.command is Command.JOIN or record.name == winner.node]
-    writers = {record.volume: record.node_id for record in part if record.node_id is not None}  # The last on each.
-    first = context.status.node(winner.node)
-    nodes = [first.node_id] if first is not None and first.node_id is not None else []
-    alone = Configuration(seqno=0, nodes=nodes, service=winner.public_key, seen_at=winner.chosen_at)
-    return PriorNetwork(
-        attempt=attempt.number,
-        public_key=winner.public_key,
-        certificate=winner.service_certificate,
-        recovery_count=winner.recovery_count,
-        opening=opening,
-        configuration=attempt.network or alone,
-        lineages={
-            winner.volume: [*chosen.lineage, *([chosen.generation] if chosen.generation is not None else [])],
-            **{record.volume: [record.generation] for record in joiners},
-        },
-        node_volumes={node: volume for volume, node in writers.items()},
-        base_high_water_mark=max(winner.tx_id, attempt.base_high_water_mark or winner.tx_id),
-    )
 
 
 def adopt_prior_network(draft: Draft) -> None:

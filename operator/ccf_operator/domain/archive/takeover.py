@@ -1,13 +1,16 @@
 """Chooses the volumes that a site recovers after it has claimed the archive.
 
-These are the followers' volumes and all local volumes of the archive's latest service. The recovery ranks them, and
-fetches the archive if none reaches its end.
+A site can have two kinds of volumes. A follower's volume holds a copy of the archive. A local volume is one that the
+status does not list, for example because it remains from when the site was active, or was restored from a backup.
+
+`volumes_to_recover` makes the choice (rule 34). The recovery then ranks those volumes, and fetches the archive if none
+reaches its end. In this module, `promotion.service` is the archive's latest service.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 from ccf_operator.api.site_status import Promotion
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
@@ -24,28 +27,41 @@ FOLLOWER_GRACE = timedelta(seconds=10)
 """How long after its claim a promotion waits for further followers. Each saves a joiner its download."""
 
 
-def has_stopped(context: ReadOnlyContext) -> bool:
-    """Return whether the site has no node left, and its PVCs record all that a later takeover needs to know."""
-    if any(context.status.live_nodes()) or has_node_pods(context):
-        return False
-    return not (context.status.is_superseded and any((*annotation_changes(context), *memory_changes(context))))
+def volumes_to_recover(context: ReadOnlyContext, promotion: Promotion) -> dict[str, VolumeAnnotation]:
+    """Return the annotations of the volumes to adopt, or nothing while the promotion waits. All are of one service."""
+    if promotion.claimed_at is None or _awaits_scans(context, promotion.claimed_at):
+        return {}
+    local = local_volumes(context, promotion)
+    replaces_archived_service = any(ledger.service_key != promotion.service for ledger in local.values())
+    if replaces_archived_service:
+        return local
+    finished = finished_volumes(context, promotion)
+    has_unfinished_followers = len(finished) < len(followers(context))
+    if has_unfinished_followers and context.now - promotion.claimed_at < FOLLOWER_GRACE:
+        return {}
+    return local | finished
 
 
 def local_volumes(context: ReadOnlyContext, promotion: Promotion) -> dict[str, VolumeAnnotation]:
-    """Return the annotations of the volumes from this site's earlier time that the recovery must consider.
-
-    Two services take the place of the archive's: a successor that this site opened but never archived, and one that an
-    administrator has restored from a backup.
-    """
+    """Return the annotations of the local volumes that hold the service to recover."""
     if promotion.claimed_at is None:
         return {}
-    annotated = annotations_of(claim for claim in orphaned_claims(context) if not claim.deleting)
-    latest = _latest(annotated.values())
-    if latest is None or latest.backup is None or not prefers_backup(context, promotion):
-        latest = _latest(ledger for name, ledger in annotated.items() if _continues(context, promotion, name, ledger))
-    if latest is None:
+    ledgers = annotations_of(claim for claim in orphaned_claims(context) if not claim.deleting)
+    chosen = _ledger_of_service_to_recover(context, promotion, ledgers)
+    if chosen is None:
         return {}
-    return {name: ledger for name, ledger in annotated.items() if ledger.service_key == latest.service_key}
+    return {volume: ledger for volume, ledger in ledgers.items() if ledger.service_key == chosen.service_key}
+
+
+def _ledger_of_service_to_recover(
+    context: ReadOnlyContext, promotion: Promotion, ledgers: dict[str, VolumeAnnotation]
+) -> VolumeAnnotation | None:
+    """Return a backup that an administrator has chosen, or else the latest ledger that continues the archive."""
+    latest = _latest(ledgers.values())
+    is_restored_backup = latest is not None and latest.backup is not None
+    if is_restored_backup and prefers_backup(context, promotion):
+        return latest
+    return _latest(ledger for volume, ledger in ledgers.items() if _continues(context, promotion, volume, ledger))
 
 
 def _latest(ledgers: Iterable[VolumeAnnotation]) -> VolumeAnnotation | None:
@@ -54,43 +70,55 @@ def _latest(ledgers: Iterable[VolumeAnnotation]) -> VolumeAnnotation | None:
 
 def prefers_backup(context: ReadOnlyContext, promotion: Promotion) -> bool:
     """Return whether a restored backup is an administrator's choice. Otherwise, it is ranked like any other volume."""
-    if followers(context) and (context.spec.standby or promotion.lossless):
+    is_standby_or_switchover = context.spec.standby or promotion.lossless
+    if is_standby_or_switchover and followers(context):
         return False
-    return context.spec.restore is None or not context.spec.restore.wants_latest
+    if context.spec.restore is None:
+        return True  # The spec did not request the restore, so an administrator did.
+    return not context.spec.restore.wants_latest
 
 
 def _continues(context: ReadOnlyContext, promotion: Promotion, volume: str, ledger: VolumeAnnotation) -> bool:
+    """Return whether a volume holds the archive's service, or a successor that this site opened but never archived."""
     if ledger.service_key == promotion.service:
         return True
     memory = memory_on(context.observation.claims[volume])
-    if memory is None or memory.owned_service != promotion.service:
+    if memory is None:
         return False
-    return ledger.recovery_count > memory.recovery_count
+    has_owned_archived_service = memory.owned_service == promotion.service
+    has_recovered_since = ledger.recovery_count > memory.recovery_count
+    return has_owned_archived_service and has_recovered_since
+
+
+def _awaits_scans(context: ReadOnlyContext, since: datetime) -> bool:
+    """Return whether the scan of a local volume has neither finished nor failed."""
+    return any(not scan_failure(context, claim, since) for claim in unscanned_volumes(context))
 
 
 def unscanned_volumes(context: ReadOnlyContext) -> list[ClaimView]:
-    """Return the local volumes that may have a later service than is annotated, and those of an earlier standby."""
+    """Return the PVCs that must be scanned before the choice.
+
+    A local volume may hold a later service than its annotation shows. An earlier follower's volume has no annotation.
+    """
     promotion = context.status.promotion
     if promotion is None or promotion.claimed_at is None or not context.status.is_standby:
         return []
     local = local_volumes(context, promotion)
-
-    def was_follower(claim: ClaimView) -> bool:
-        is_foreign = claim.labels.get(NETWORK_UID) != context.uid
-        return is_foreign and annotation_on(claim) is None and memory_on(claim) is not None
-
-    return [it for it in orphaned_claims(context) if (it.name in local or was_follower(it)) and not is_scanned(it)]
+    unscanned = (claim for claim in orphaned_claims(context) if not is_scanned(claim))
+    return [claim for claim in unscanned if claim.name in local or _is_from_earlier_follower(context, claim)]
 
 
-def volumes_to_recover(context: ReadOnlyContext, promotion: Promotion) -> dict[str, VolumeAnnotation]:
-    """Return the annotations of the volumes to adopt, or nothing while the promotion waits."""
-    if promotion.claimed_at is None:
-        return {}
-    if not all(scan_failure(context, claim, promotion.claimed_at) for claim in unscanned_volumes(context)):
-        return {}
-    local = local_volumes(context, promotion)
-    finished = finished_volumes(context, promotion)
-    if any(it.service_key != promotion.service for it in local.values()):
-        return local
-    is_waiting = len(finished) < len(followers(context)) and context.now - promotion.claimed_at < FOLLOWER_GRACE
-    return {} if is_waiting else local | finished
+def _is_from_earlier_follower(context: ReadOnlyContext, claim: ClaimView) -> bool:
+    """Return whether a PVC of an earlier CCFNetwork remembers an archive, but records no node's ledger."""
+    is_foreign = claim.labels.get(NETWORK_UID) != context.uid
+    return is_foreign and memory_on(claim) is not None and annotation_on(claim) is None
+
+
+def has_stopped(context: ReadOnlyContext) -> bool:
+    """Return whether the site has no node left, and its PVCs record all that a later takeover needs to know."""
+    if any(context.status.live_nodes()) or has_node_pods(context):
+        return False
+    if not context.status.is_superseded:
+        return True
+    pending_pvc_updates = [*annotation_changes(context), *memory_changes(context)]
+    return not pending_pvc_updates

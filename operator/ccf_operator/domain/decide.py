@@ -103,7 +103,7 @@ def decide(observation: Observation) -> Plan:
     view = view_recorded_service(draft)
     # Quorum loss is judged once, against the configuration that the view has just updated.
     service.update_service(draft, view)
-    loss = service.judge_quorum_loss(draft, view)
+    loss = service.detect_loss(draft, view)
     # A recovery attempt is measured against the high-water mark and the ledgers, so they are recorded before it begins.
     service.update_quorum_records(draft, view, loss)
     service.update_service_records(draft, view)

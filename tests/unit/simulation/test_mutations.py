@@ -48,7 +48,7 @@ from ccf_operator.domain.recovery.results import Judgement
 from ccf_operator.domain.recovery.transitions import AttemptState
 from ccf_operator.domain.steps import attempt as attempt_steps
 from ccf_operator.domain.steps import attempt_lifecycle
-from ccf_operator.domain.steps.fencing import fence_volumes
+from ccf_operator.domain.steps.fencing import start_candidates
 from ccf_operator.model import labels
 from ccf_operator.model.identity import node_id
 from ccf_operator.model.txid import recovered_tx_id
@@ -324,7 +324,7 @@ def _fence_sequentially(context: Draft, loss: Any) -> None:
     attempt.candidates = others
 
 
-_fence = fence_volumes
+_fence = start_candidates
 
 
 def _judge_ignoring(**believed: Any) -> Any:
@@ -344,10 +344,10 @@ _judge_recovered = results.judge_recovery
 
 
 def _assume_loss_is_proven(context: Draft, view: Any, base: Any, loss: Any) -> Any:
-    return _reconcile_joiners(context, view, base, QuorumLoss(True, ""))
+    return _prepare_opening(context, view, base, QuorumLoss(True, ""))
 
 
-_reconcile_joiners = attempt_steps.reconcile_joiners
+_prepare_opening = attempt_steps.prepare_opening
 
 
 def _old_certificate(context: Draft, wanted: joiner_planning.WantedJoiners) -> Any:
@@ -725,7 +725,7 @@ MUTATIONS = (
     Mutation(
         2,
         "a loss is not proven again",
-        "domain.steps.attempt.reconcile_joiners",
+        "domain.steps.attempt.prepare_opening",
         _assume_loss_is_proven,
         UnitTest("domain.recovery.test_recovered_network", "test_recovery_pauses_while_the_quorum_loss_is_in_doubt"),
     ),
@@ -930,7 +930,7 @@ MUTATIONS = (
     Mutation(
         5,
         "candidates start one after the other",
-        "domain.steps.fencing.fence_volumes",
+        "domain.steps.fencing.start_candidates",
         _fence_sequentially,
         scenarios.a_majority_is_killed,
     ),

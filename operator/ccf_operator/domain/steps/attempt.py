@@ -1,4 +1,4 @@
-"""Steps that advance a recovery attempt: fence, recover, choose a winner, add joiners, and wait for the opening.
+"""Steps that advance a recovery attempt: start candidates, choose a winner, stop the losers, and add joiners.
 
 The rules are in `recovery/`. Every decision is recorded in the attempt before it has an effect, so an operator that
 restarts at any point continues where the last one stopped.
@@ -67,7 +67,7 @@ from ccf_operator.domain.steps.candidates import (
     retry_corrected_candidates,
     skip_if_refused,
 )
-from ccf_operator.domain.steps.fencing import fence_volumes, skip_if_unresponsive
+from ccf_operator.domain.steps.fencing import skip_if_unresponsive, start_candidates
 from ccf_operator.domain.steps.joiners import plan_joiners, stop_failed_joiners, update_joined, update_unknown_joiner
 
 
@@ -94,7 +94,7 @@ def reconcile_attempt(draft: Draft, observed: ServiceView, loss: QuorumLoss) -> 
         enter(attempt, hand_over(draft))
     else:
         retry_corrected_candidates(draft)
-        fence_volumes(draft, loss)
+        start_candidates(draft, loss)
         gather_results(draft)
         add_named_candidates(draft, loss)
         drop_older_candidates(draft)
@@ -135,7 +135,7 @@ def _reconcile_candidates(draft: Draft, loss: QuorumLoss) -> None:
     elif (hold := hold_choice(draft)) is not None:
         enter(attempt, hold)
     else:
-        _make_choice(draft, loss)
+        choose_winner(draft, loss)
 
 
 def _skip_candidates(draft: Draft, loss: QuorumLoss) -> None:
@@ -151,7 +151,7 @@ def _skip_candidates(draft: Draft, loss: QuorumLoss) -> None:
             skip_if_refused(draft, candidate)
 
 
-def _make_choice(draft: Draft, loss: QuorumLoss) -> None:
+def choose_winner(draft: Draft, loss: QuorumLoss) -> None:
     """Record the possible data loss and any ledger forks, and act on the result of `choose`.
 
     The result is a winner, a reason to wait, or the replacement of this attempt with one that recovers another service.
@@ -258,7 +258,7 @@ def reconcile_recovered_network(draft: Draft, base: ServiceView, loss: QuorumLos
         status.service = updated_service(draft, observed)
         status.high_water_mark = updated_high_water_mark(draft, observed)
     elif not end_if_lost(draft, observed):
-        reconcile_joiners(draft, observed, base, loss)
+        prepare_opening(draft, observed, base, loss)
     return observed
 
 
@@ -293,13 +293,13 @@ def _track_dead_end(draft: Draft, observed: ServiceView) -> None:
         draft.add(Event(EventReason.DEAD_END_SUSPECTED, message, warning=True))
 
 
-def reconcile_joiners(draft: Draft, observed: ServiceView, base: ServiceView, loss: QuorumLoss) -> None:
+def prepare_opening(draft: Draft, observed: ServiceView, base: ServiceView, loss: QuorumLoss) -> None:
     """Stop the losers, add joiners to the winner's network, and then ask the members to accept the recovered service.
 
-    The losers are the candidate nodes that were not chosen. These actions wait until the old service's quorum loss is
-    proven. `observed` describes the recovering network, and `base` and `loss` describe the old service.
+    These actions wait until the old service's quorum loss is proven. `observed` describes the recovering network, and
+    `base` and `loss` describe the old service.
     """
-    status, attempt, leader = draft.status, draft.attempt, observed.leader
+    status, attempt = draft.status, draft.attempt
     attempt.reason, attempt.message = None, ""
     is_alone = all(record.ended is not None for record in losers(status, attempt, draft.winner))
     if not is_alone:  # A loser can return if the evidence about its Kubernetes node was wrong.
@@ -310,27 +310,43 @@ def reconcile_joiners(draft: Draft, observed: ServiceView, base: ServiceView, lo
         if is_old_service_discarded(attempt, draft.uid):
             _stop_old_nodes(draft)
         return
-    for record in losers(status, attempt, draft.winner):
-        draft.stop_node(record, StopReason.LOSER)
+    stop_losers(draft)
     _stop_old_nodes(draft)
-    if leader is not None:
-        for record in trusted_nodes(status, attempt, observed):
-            update_joined(draft, record, leader)
-        if leader.network is not None and (target := admitting_primary(status, observed)) is not None:
-            stop_failed_joiners(draft, joiners(status.nodes, attempt), observed, named_nodes(attempt))
-            plan_joiners(draft, missing_joiners(draft, target, leader.network))
-    else:
+    add_joiners(draft, observed)
+    if is_alone:
+        attempt.timeline.losers_gone_at = attempt.timeline.losers_gone_at or draft.now
+        ask_members(draft, observed)
+
+
+def stop_losers(draft: Draft) -> None:
+    """Stop the candidate nodes that were not chosen."""
+    for record in losers(draft.status, draft.attempt, draft.winner):
+        draft.stop_node(record, StopReason.LOSER)
+
+
+def add_joiners(draft: Draft, observed: ServiceView) -> None:
+    """Record which joiners have caught up, stop those that have failed, and add the missing ones."""
+    status, attempt, leader = draft.status, draft.attempt, observed.leader
+    if leader is None:
         # A joiner that has not started can never join, and it would block the proof that this network is lost.
         without_target = (record for record in joiners(status.nodes, attempt) if is_target_gone(status, record))
         stop_failed_joiners(draft, without_target, observed, named_nodes(attempt))
-    if not is_alone:
         return
-    attempt.timeline.losers_gone_at = attempt.timeline.losers_gone_at or draft.now
+    for record in trusted_nodes(status, attempt, observed):
+        update_joined(draft, record, leader)
+    if leader.network is not None and (target := admitting_primary(status, observed)) is not None:
+        stop_failed_joiners(draft, joiners(status.nodes, attempt), observed, named_nodes(attempt))
+        plan_joiners(draft, missing_joiners(draft, target, leader.network))
+
+
+def ask_members(draft: Draft, observed: ServiceView) -> None:
+    """Ask the members to accept the service once its joiners have settled. Every loser must have terminated."""
+    attempt = draft.attempt
     if opening_hold(draft) is not None:  # In this phase, no plugin release signs and the operator member withdraws.
         move(attempt, AttemptPhase.JOINING)
     elif (hold := archive_claim_hold(draft)) is not None:
         enter(attempt, hold)
-    elif attempt.phase is AttemptPhase.JOINING and leader is not None and are_joiners_settled(draft):
+    elif attempt.phase is AttemptPhase.JOINING and observed.leader is not None and are_joiners_settled(draft):
         move(attempt, AttemptPhase.AWAITING_MEMBERS)
         attempt.timeline.joined_at = draft.now
         message = f"Recovery attempt {attempt.number} is waiting for the members to accept the recovered service."

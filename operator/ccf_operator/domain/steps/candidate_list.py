@@ -8,7 +8,7 @@ from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.recovery import older_volumes
 from ccf_operator.domain.recovery.next_attempt import new_candidate
-from ccf_operator.domain.steps.fencing import fence_volumes
+from ccf_operator.domain.steps.fencing import start_candidates
 
 
 def add_first_candidates(draft: Draft) -> None:
@@ -37,7 +37,7 @@ def add_older_candidates(draft: Draft, loss: QuorumLoss) -> bool:
 def _start(draft: Draft, loss: QuorumLoss, volumes: list[VolumeRecord]) -> None:
     if volumes:
         draft.attempt.candidates.extend(new_candidate(draft.status, volume) for volume in volumes)
-        fence_volumes(draft, loss)
+        start_candidates(draft, loss)
 
 
 def drop_older_candidates(draft: Draft) -> None:

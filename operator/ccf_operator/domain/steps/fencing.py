@@ -18,7 +18,7 @@ from ccf_operator.domain.recovery.volume_snapshots import updated_volume_snapsho
 from ccf_operator.domain.sentences import join_sentences
 
 
-def fence_volumes(draft: Draft, loss: QuorumLoss) -> None:
+def start_candidates(draft: Draft, loss: QuorumLoss) -> None:
     """Stop the nodes on each candidate's volume, and start the candidates whose volumes are fenced."""
     for candidate in fencing.candidates_to_fence(draft.attempt, draft.now):
         if (why := fencing.why_unusable(draft, candidate)) is not None:

@@ -45,7 +45,7 @@ def update_service(draft: Draft, service: ServiceView) -> None:
     status.failed_nodes_removed = updated_failure_count(draft, previous)
 
 
-def judge_quorum_loss(draft: Draft, service: ServiceView) -> QuorumLoss:
+def detect_loss(draft: Draft, service: ServiceView) -> QuorumLoss:
     """Record since when the quorum has been stuck, and return whether it is lost."""
     loss = judge_service_loss(draft, service)
     draft.status.quorum.stuck = None if loss.proven else updated_stuck_quorum(draft, service)

@@ -12,7 +12,7 @@ from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.recovery.fencing import TRIES, revocably_fenced
-from ccf_operator.domain.steps.fencing import fence_volumes
+from ccf_operator.domain.steps.fencing import start_candidates
 from ccf_operator.model import labels
 from unit.domain.given import (
     START,
@@ -51,7 +51,7 @@ def fenced(
         status(record("a", ended=terminated(), volume="v-a"), *nodes, attempt=running), after=after, **observed
     )
     assert ctx.status.attempt is not None
-    fence_volumes(ctx, loss)
+    start_candidates(ctx, loss)
     return ctx
 
 
@@ -89,7 +89,7 @@ def test_fenced_volume_gets_a_candidate_in_a_new_generation() -> None:
 def least_snapshot_of_plan(check: LedgerCheck) -> int | None:
     of = status(record("a", ended=terminated(), volume="v-a"), volumes=[volume("v-a", check=check)], attempt=unfenced())
     ctx = context(of)
-    fence_volumes(ctx, PROVEN)
+    start_candidates(ctx, PROVEN)
     node = planned_node(ctx)
     assert node is not None
     assert node.history is not None
@@ -105,7 +105,7 @@ def test_candidate_is_planned_only_once() -> None:
     ctx = fenced()
     count = len(ctx.status.nodes)
     assert ctx.status.attempt is not None
-    fence_volumes(ctx, PROVEN)
+    start_candidates(ctx, PROVEN)
     assert len(ctx.status.nodes) == count
 
 

@@ -43,9 +43,9 @@ def judge_reuse(
     up_to = min(committed.seqno, until.seqno)
     if committed.view == until.view:  # One primary wrote both, so one ledger is the start of the other.
         return Reuse(Match.PROVEN, up_to)
-    # A primary has everything that committed before its view. But a later primary can commit older entries that the
-    # primary of the winner's view never had.
-    has_no_later_view = last is not None and last.view <= until.view
-    if has_no_later_view and committed.seqno <= until.seqno:
+    # A ledger that ends in the winner's view was copied from that view's primary too. An earlier view proves nothing:
+    # a later primary can commit older entries that the winner never had, and a power cut can erase that later view.
+    ends_in_winners_view = last is not None and last.view == until.view
+    if ends_in_winners_view and committed.seqno <= until.seqno:
         return Reuse(Match.PROVEN, up_to)
     return Reuse(Match.UNCONFIRMED, up_to)

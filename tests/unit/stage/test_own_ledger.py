@@ -75,7 +75,7 @@ def test_tail_causes_no_reading_or_copying_of_older_files(tmp_path, monkeypatch,
     assert fingerprints(volume / "gen-0") == before
 
 
-@pytest.mark.parametrize(("until", "snapshot"), [("2.174", 167), ("3.176", 167), ("2.173", 42), ("2.166", 42)])
+@pytest.mark.parametrize(("until", "snapshot"), [("2.174", 167), ("2.173", 42), ("2.166", 42)])
 def test_own_snapshot_is_used_only_if_the_winner_has_its_digest(tmp_path, until, snapshot):
     assert join(scrubbed_volume(tmp_path), until).snapshot == snapshot
 
@@ -102,6 +102,14 @@ def test_spare_with_a_tail_keeps_its_files_after_the_opening(tmp_path, until):
     read = ReadFiles()
     report = join(volume, until, VolumeTransfer(tmp_path / "winner"), read, attempt=None, leastSnapshot=167)
     assert report.snapshot == 167
+    assert linked(volume) == COMMITTED
+    assert OLDER_FILE not in read.names
+
+
+def test_volume_that_missed_the_last_election_keeps_the_files_that_a_sender_confirms(tmp_path):
+    volume = scrubbed_volume(tmp_path)
+    read = ReadFiles()
+    assert join(volume, "3.176", VolumeTransfer(tmp_path / "winner"), read).snapshot == 167
     assert linked(volume) == COMMITTED
     assert OLDER_FILE not in read.names
 

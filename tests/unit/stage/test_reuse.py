@@ -14,7 +14,7 @@ from ccf_operator.stage.reuse import Match, judge_reuse
         pytest.param(TxID(3, 150), None, Match.PROVEN, 100, id="no recovery"),
         pytest.param(TxID(3, 150), TxID(3, 120), Match.PROVEN, 100, id="tail in the same view"),
         pytest.param(TxID(4, 150), TxID(3, 120), Match.PROVEN, 100, id="tail in a later view"),
-        pytest.param(TxID(3, 150), TxID(4, 120), Match.PROVEN, 100, id="tail in an earlier view"),
+        pytest.param(TxID(3, 150), TxID(4, 120), Match.UNCONFIRMED, 100, id="a power cut may hide a later view"),
         pytest.param(TxID(4, 150), TxID(4, 120), Match.PROVEN, 100, id="both tails follow an election"),
         pytest.param(None, TxID(3, 120), Match.PROVEN, 100, id="damaged tail"),
         pytest.param(TxID(3, 150), TxID(3, 80), Match.PROVEN, 80, id="approved loss"),

@@ -173,6 +173,8 @@ def test_unread_volume_is_not_redundant_if_the_recovery_had_to_trust_the_disks()
     reconcile_until(history, lambda: history.status.attempt is None)
     assert history.status.service.approved_loss is None
     assert history.status.volume(unread).continued_by is None
+    history.run_to_completion()
+    assert not is_redundant(history, unread)
 
 
 def test_unread_volume_is_not_redundant_if_a_service_on_trusted_disks_opened_unobserved():

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from itertools import takewhile
 
-from ccf_operator.api.attempt_status import AttemptResult
+from ccf_operator.api.attempt_status import AttemptResult, AttemptSummary, CandidateResult
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.context import ReadOnlyContext
@@ -23,9 +23,14 @@ def updated_continuation(context: ReadOnlyContext, volume: VolumeRecord) -> str 
     missed = status.service.recovery_count - annotation.recovery_count if annotation is not None else 0
     lossless = takewhile(lambda past: not (past.approval and past.approval.possible_loss), status.history)
     recoveries = [past for past in lossless if past.result is AttemptResult.SUCCEEDED]
-    listed = next((count for count, past in enumerate(recoveries, 1) if volume.name in past.candidates), None)
+    listed = next((count for count, past in enumerate(recoveries, 1) if _has_read(past, volume)), None)
     is_proven = listed == missed and recoveries[0].ended_at == status.service.opened_at
     return status.service.public_key if is_proven else volume.continued_by
+
+
+def _has_read(past: AttemptSummary, volume: VolumeRecord) -> bool:
+    """Return whether an attempt ranked a volume's ledger. With `trustMachineDisks`, an unread one may hold more."""
+    return past.candidates.get(volume.name, "").startswith((CandidateResult.RECOVERED, CandidateResult.SURPASSED))
 
 
 def is_unreferenced(context: ReadOnlyContext, volume: VolumeRecord) -> bool:

@@ -477,8 +477,8 @@ spec:
                 properties:
                   mode:
                     description: 'What the operator does when the loss of quorum is proven. Automatic: recover the service,
-                      and require approval only if data may be lost. Manual: prepare the recovery, and always require approval.
-                      Disabled: only report the loss.'
+                      and require approval only if data may be lost and `standingApproval` does not cover that. Manual: prepare
+                      the recovery, and always require approval. Disabled: only report the loss.'
                     type: string
                     enum:
                     - Automatic

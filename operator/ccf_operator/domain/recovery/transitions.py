@@ -69,7 +69,11 @@ TRANSITIONS = (
         "a candidate is added, is retried or becomes unresponsive, or the attempt waits for the archive",
         "restore the missing volumes",
     ),
-    Transition(_RECOVERING, _JOINING, "the winner is chosen automatically, because no committed data can be missing"),
+    Transition(
+        _RECOVERING,
+        _JOINING,
+        "the winner is chosen, because no data can be missing, or a standing approval or failover accepts the loss",
+    ),
     Transition(_APPROVAL, _JOINING, "the winner is chosen", "approve the recovery, or restore the missing volumes"),
     Transition(
         _JOINING, _MEMBERS, "all other candidates have terminated, and each joiner has caught up or is not awaited"

@@ -46,7 +46,7 @@ EXAMPLES: dict[str, dict[str, str]] = {
     },
     "drill": {
         "Test the recovery of an empty twin": "drill bank",
-        "Test the newest backup from a scheduled job": "drill bank --from-backup --yes -o json",
+        "Test every backup location from a scheduled job": "drill bank --from-backup --yes -o json",
         "Test a manifest before you apply it": "drill -f bank.yaml",
     },
     "logs": {"Stream the logs of all nodes": "logs bank --follow"},

@@ -107,6 +107,15 @@ def test_the_state_of_the_original_decides_which_drill_can_pass(status, twin, co
     assert drill(copy, "--from-backup")["passed"] == (copy is Exit.DONE)
 
 
+@pytest.mark.parametrize(("status", "passes"), [(RUNNING, True), (STUCK, False)])
+def test_the_text_states_the_volumes_and_the_verdict(status, passes, bank, capsys):
+    bank["status"] = status
+    run(["drill", "bank", "--namespace=prod", "--yes"])
+    printed = capsys.readouterr().out
+    assert "3 volumes of 1Gi" in printed
+    assert ("The drill passed." in printed) == passes
+
+
 def test_a_network_whose_recovery_is_disabled_fails(bank, drill):
     bank["spec"] = SPEC | {"recovery": {"mode": "Disabled"}}
     assert failed(drill(Exit.CHECK_FAILED)) == ["check-original"]
@@ -213,7 +222,7 @@ def test_a_check_that_a_recovery_depends_on_fails_the_drill_or_is_listed(check):
 
 @pytest.mark.parametrize("check", ["pod.copier", "backup.schedule", "archive.ready"])
 def test_another_failed_check_is_only_a_remark(check):
-    assert judge_findings(network(is_site=False), [Finding(check, Result.FAILURE, "It is broken.")]) == "It is broken."
+    assert "It is broken." in judge_findings(network(is_site=False), [Finding(check, Result.FAILURE, "It is broken.")])
 
 
 @pytest.mark.usefixtures("bank")

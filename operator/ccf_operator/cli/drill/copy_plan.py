@@ -23,6 +23,7 @@ from ccf_operator.cli.drill.step import Step
 from ccf_operator.cli.drill.verdicts import describe_copy
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.preflight.findings import Result
+from ccf_operator.model.plurals import counted
 
 
 def plan_copies(plan: Plan, original: Original, *, skip_archive: bool) -> None:
@@ -36,7 +37,7 @@ def plan_copies(plan: Plan, original: Original, *, skip_archive: bool) -> None:
         title = f"Recover the public ledger from the {copy.title}"
         plan.steps.append(Step("recover-copy", title, partial(_test, plan, original, copy, result), is_needed=False))
     size = first.spec.get("storage", {}).get("size", Storage().size)
-    plan.volumes.append(f"The drill needs one volume of {size} for each copy, {len(copies)} in total.")
+    plan.volumes.append(f"The drill needs {counted(len(copies), 'volume')} of {size}.")
     plan.untested.append(f"Decryption of the private ledger, because the drill uses no recovery share. {KEYS_ADVICE}")
     plan.untested += untested
     restore = original.spec.get("restore", {})
@@ -50,7 +51,7 @@ async def _test(plan: Plan, original: Original, copy: Copy, result: Object) -> s
         return await _recover_and_judge(plan, original, copy, result)
     except Failure as failure:
         if failure.code is Exit.CHECK_FAILED and copy.writer is not None and not copy.is_archive and not copy.schedules:
-            failure.fix += f" The drill tests this location while CCFBackup {copy.writer['metadata']['name']} exists."
+            failure.fix += f" The drill tests this location because of CCFBackup {copy.writer['metadata']['name']}."
         raise
 
 
@@ -67,7 +68,7 @@ async def _recover_and_judge(plan: Plan, original: Original, copy: Copy, result:
         if finding.result is Result.SKIPPED:
             plan.untested.append(finding.message)
     result["passed"] = True
-    return text
+    return f"The {copy.title} passed. {text}"
 
 
 async def _next_network(plan: Plan, copy: Copy) -> Exercises:

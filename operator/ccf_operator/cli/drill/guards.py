@@ -44,7 +44,8 @@ async def check_cluster(kubectl: Kubectl, objects: Sequence[Object], route: Rout
         others = Checklist(cluster, Manifest(), now, route=route)
         checked = [section.network for section in await others.run(kubectl.namespace, None) if section.network]
         refuse_shortage(quotas, needs, {name: others.demands.get(name) for name in checked}, now)
-    return " ".join(found.message for found in failed)
+    problems = " ".join(found.message for found in failed)
+    return f"The next steps show whether this matters: {problems}" if problems else ""
 
 
 def _refusal(finding: Finding, omitted: Sequence[str]) -> Failure:

@@ -10,6 +10,7 @@ from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.cli.cluster.connectivity import Route
 from ccf_operator.cli.cluster.kubectl import Kubectl, Object
 from ccf_operator.cli.cluster.network import Network, load
+from ccf_operator.cli.display.cluster_flags import with_flags
 from ccf_operator.cli.drill.original import is_down
 from ccf_operator.cli.drill.twin import mounted_volumes
 from ccf_operator.cli.errors import Exit, Failure
@@ -83,9 +84,11 @@ def judge_findings(network: Network, findings: Sequence[Finding]) -> str:
     for finding in failed:
         if _concerns_recovery(network, finding):
             raise _would_stop(network, finding.message, finding.fix or "")
-    remarks = list(dict.fromkeys(finding.message for finding in failed))
+    remarks = []
+    if problems := " ".join(dict.fromkeys(finding.message for finding in failed)):
+        remarks.append(f"This does not fail the drill: {problems}")
     if warned := _checks_with(Result.WARNING, network, findings):
-        remarks.append(f"These checks have warnings: {warned}. Run: {plugin_command('check', network.name)}")
+        remarks.append(f"These checks have warnings: {warned}. Run: {_check_command(network)}")
     return " ".join(remarks)
 
 
@@ -94,8 +97,12 @@ def describe_skipped(network: Network, findings: Sequence[Finding]) -> list[str]
     checks = _checks_with(Result.SKIPPED, network, findings)
     if not checks:
         return []
-    command = plugin_command("check", network.name)
+    command = _check_command(network)
     return [f"These checks of {network.name}: {checks}. To see what they need, run: {command}"]
+
+
+def _check_command(network: Network) -> str:
+    return with_flags(plugin_command("check", network.name))
 
 
 def _checks_with(result: Result, network: Network, findings: Sequence[Finding]) -> str:

@@ -20,7 +20,7 @@ def show_plan(out: Console, heading: str, steps: Sequence[Step], plan: Plan) -> 
     _print_list(out, heading, [step.title for step in steps])
     if plan.volumes:
         _print_list(
-            out, "Storage", [*plan.volumes, "With the reclaim policy Retain, the volumes remain after the drill."]
+            out, "Storage", [*plan.volumes, "If their reclaim policy is Retain, the volumes remain afterwards."]
         )
     _print_list(out, "Not tested", plan.untested)
 
@@ -36,6 +36,8 @@ def show_result(out: Console, result: Object, output: Format) -> None:
     print_sections(out, titled("Results", table) if result["steps"] else "No drill has left objects here.")
     _print_list(out, "Not tested", result["untested"])
     _print_list(out, "These remain, and can cost money until you delete them", result["remaining"])
+    if result["passed"] and result["network"]:
+        print_sections(out, "The drill passed.")
     if result["report"]:
         out.print(f"Review {result['report']}, and attach it if you report a bug.", soft_wrap=True)
 

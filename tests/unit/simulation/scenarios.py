@@ -22,6 +22,7 @@ from unit.simulation import staging
 from unit.simulation.ccf_model import Entry, Generation, Process
 from unit.simulation.history import History
 from unit.simulation.kubernetes_model import IMAGES
+from unit.simulation.running_service import run_for
 
 Scenario = Callable[[], list[str] | None]
 """A scenario may return messages that it has seen. They are compared with the golden file."""
@@ -746,6 +747,9 @@ def the_winners_disk_fills(*received: int, after: tuple[Callable[[History], None
         history.accept()
         history.submit_shares()
         history.trust_and_remove()
+        if history.is_healthy():
+            run_for(history, 400)  # No deadline of the finished recovery may disturb the service.
+            break
     assert_healthy_without_loss(history)
     assert history.status.recoveries == 1
 

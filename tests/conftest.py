@@ -18,6 +18,7 @@ def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "component: a test in tests/unit that is too slow for `make unit`")
     config.addinivalue_line("markers", "extended: part of `make test-extended`; each CI run includes one slice")
     config.addinivalue_line("markers", "linux: needs a feature of Linux, such as /proc; skipped on other systems")
+    gc.set_threshold(50_000)  # Collecting tests and reconciling create many objects, but few cycles.
     if "CCF_SOAK" not in os.environ:
         settings.register_profile("repeatable", derandomize=True, deadline=None)
         settings.load_profile("repeatable")
@@ -40,9 +41,8 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
 
 
 def pytest_collection_finish() -> None:
-    """Reduce garbage collection. Modules and collected tests stay alive, and a reconcile creates few cycles."""
+    """Reduce garbage collection. Modules and collected tests stay alive."""
     gc.freeze()
-    gc.set_threshold(50_000)
 
 
 @pytest.fixture(autouse=True)

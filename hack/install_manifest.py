@@ -36,7 +36,7 @@ def build(image: str) -> str:
     if not _IMAGE.fullmatch(image):
         raise ValueError(f"{image!r} is not an image reference with a tag or a digest.")
     namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}}
-    crds = [yaml.safe_load(file.read_text()) for file in sorted((ROOT / "crds").glob("*.yaml"))]
+    crds = [yaml.load(file.read_text(), yaml.CSafeLoader) for file in sorted((ROOT / "crds").glob("*.yaml"))]
     operator = filterfalse(_is_policy, yaml.safe_load_all(RENDERED.read_text().replace(_PLACEHOLDER, image)))
     return _HEADER + yaml.safe_dump_all([namespace, *crds, *operator], sort_keys=False, explicit_start=True)
 

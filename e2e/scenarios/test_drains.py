@@ -22,6 +22,7 @@ def uncordoned(environment: Environment) -> Iterator[None]:
     kubectl.run("uncordon", *kubectl.names("nodes"))
 
 
+@pytest.mark.extended
 @pytest.mark.alone
 def test_a_network_survives_a_drain_and_an_attempt_to_uninstall_the_operator(
     governed: NewNetwork, environment: Environment

@@ -18,6 +18,7 @@ NewNetwork = Callable[..., Network]
 Measured = Callable[[str, object], None]
 
 
+@pytest.mark.extended
 @pytest.mark.alone
 def test_operator_killed_at_each_step_recovers_and_a_later_loss_requires_approval(
     network: NewNetwork, operator: Operator

@@ -180,6 +180,7 @@ def test_check_fails_for_values_that_only_the_operator_rejects(namespace, member
     assert "not a valid cron expression" in done.stdout
 
 
+@pytest.mark.extended
 def test_mixed_architectures_are_reported_until_the_fix_is_applied(cluster, namespace, members, personal_environment):
     def kubectl(*words, stdin=None):
         command = ["kubectl", *words]

@@ -188,6 +188,7 @@ def change_constitution(world: World, change: tuple[str, str]) -> None:
     world.consortium.constitution = scripts
 
 
+@pytest.mark.extended
 async def test_member_that_would_block_a_recovery_is_activated_only_after_the_fix(
     governed: World, personal_environment: dict[str, str]
 ) -> None:

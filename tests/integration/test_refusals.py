@@ -193,6 +193,7 @@ async def set_quota(world: World, **most: int) -> None:
             await asyncio.sleep(0.1)  # poll the quota controller's result
 
 
+@pytest.mark.extended
 async def test_unavailable_webhook_is_reported_and_does_not_fail_the_recovery_attempt(world: World) -> None:
     await world.operator()
     await world.open()

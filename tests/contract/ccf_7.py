@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import fcntl
+import hashlib
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -11,12 +14,29 @@ import warnings
 from collections.abc import Iterator
 from pathlib import Path
 
+from e2e.cluster.layout import cache_directory
+
 PACKAGES = Path(__file__).parents[1] / "ccf_7.lock"
 OLDEST_PYTHON = (3, 12)
 """The minimum version that the package declares."""
 CONDA_PYTHON = "python=3.12.15"
 COMMAND_SECONDS = 180
 """The timeout for each installation command, after which the next method is tried."""
+
+
+def cached_ccf_7() -> Path:
+    """Return the Python of an environment in the project's cache. It is installed once for each lock file."""
+    locked = hashlib.sha256(PACKAGES.read_bytes()).hexdigest()[:12]
+    directory = cache_directory() / "programs" / f"ccf-7-{locked}"
+    python, complete = directory / "environment" / "bin" / "python", directory / "complete"
+    directory.parent.mkdir(parents=True, exist_ok=True)
+    with directory.with_suffix(".lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not (complete.exists() and python.exists()):
+            shutil.rmtree(directory, ignore_errors=True)
+            install_ccf_7(directory)
+            complete.touch()
+    return python
 
 
 def install_ccf_7(directory: Path) -> Path:

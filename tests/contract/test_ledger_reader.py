@@ -11,7 +11,7 @@ import pytest
 from ccf_operator.backup.restoring import restore
 from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.contract.backup_order import Location, RestoreOrder
-from contract.ccf_7 import install_ccf_7
+from contract.ccf_7 import cached_ccf_7
 from contract.sandbox import FIXTURES
 from simulator.merkle import SignMode
 from unit.backup.copies import copy, order, store_in
@@ -23,8 +23,8 @@ pytestmark = pytest.mark.quick
 
 
 @pytest.fixture(scope="module")
-def reader(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    return install_ccf_7(tmp_path_factory.mktemp("ccf-7"))
+def reader() -> Path:
+    return cached_ccf_7()
 
 
 def verified(reader: Path, ledger: Path) -> tuple[bool, str]:

@@ -45,7 +45,6 @@ def unattended(governed: NewNetwork) -> NewNetwork:
     return lambda **spec: governed(**UNATTENDED, **spec)
 
 
-@pytest.mark.extended
 def test_service_is_recovered_after_one_node_hangs_and_another_crashes(unattended, measured):
     bank = unattended()
     with running_agents(bank):

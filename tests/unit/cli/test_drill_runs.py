@@ -94,7 +94,7 @@ def failed(result):
         pytest.param(RUNNING | {"reason": "CommitsStalled"}, Exit.CHECK_FAILED, Exit.DONE, id="commits nothing"),
         pytest.param(condition("Recoverable", "VolumesMissing", "False"), Exit.CHECK_FAILED, Exit.DONE, id="no PVC"),
         pytest.param(STUCK | NO_ZONE, Exit.CHECK_FAILED, Exit.DONE, id="stuck"),
-        pytest.param(STUCK | NO_CPU, Exit.NOT_NOW, Exit.NOT_NOW, id="lacks room"),
+        pytest.param(STUCK | NO_CPU, Exit.NOT_NOW, Exit.NOT_NOW, id="lacks CPU"),
         pytest.param(STUCK | NO_CPU | {"phase": "Blocked"}, Exit.CHECK_FAILED, Exit.DONE, id="blocked"),
         pytest.param(RUNNING | {"quorum": {"verdict": "Suspected"}}, Exit.CHECK_FAILED, Exit.DONE, id="no quorum"),
         pytest.param(condition("Recoverable", "ArchiveUnreachable"), Exit.CHECK_FAILED, Exit.DONE, id="would wait"),

@@ -15,7 +15,7 @@ from ccf_operator.cli.drill.inventory import LABEL
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.model import labels
 
-_NO_ROOM = re.compile(
+_SHORTAGE = re.compile(
     r"Insufficient |Too many pods|exceed max volume count|enough free storage|find available persistent volumes"
 )
 """The scheduler's reasons that deleting the drill's pods and PVCs can remove."""
@@ -34,18 +34,18 @@ async def real_networks(kubectl: Kubectl) -> list[Network]:
 def refuse_start(network: Network) -> None:
     """Raise Failure if the network is recovering.
 
-    A recovery that waits for an administrator counts only if it lacks room. That person may need to test the backups.
+    A recovery that waits for an administrator counts only if it lacks resources. That person may need a drill.
     """
     status = network.status
     waits_for_person = status.required_action is not None and status.required_action.actor is Actor.PERSON
-    if _is_recovering(status) and (not waits_for_person or any(map(_is_lack_of_room, status.obstacles))):
+    if _is_recovering(status) and (not waits_for_person or any(map(_is_shortage, status.obstacles))):
         why = f"Network {network.name} is recovering, and may need the resources that the drill would take."
         raise Failure(Exit.NOT_NOW, why, f"{_LATER} To test the backups now, use --filename in another cluster.")
 
 
 def give_way(network: Network) -> None:
     """Raise Failure if the network's recovery lacks something that a drill uses."""
-    obstacle = next(filter(_is_lack_of_room, network.status.obstacles), None)
+    obstacle = next(filter(_is_shortage, network.status.obstacles), None)
     if obstacle is not None and _is_recovering(network.status):
         why = f"The drill stopped, because the recovery of network {network.name} needs its resources."
         raise Failure(Exit.NOT_NOW, f"{why} {obstacle.object}: {obstacle.message}", _LATER)
@@ -59,7 +59,7 @@ def _is_recovering(status: NetworkStatus) -> bool:
     return status.attempt is not None or status.start is not None or status.promotion is not None
 
 
-def _is_lack_of_room(obstacle: Obstacle) -> bool:
+def _is_shortage(obstacle: Obstacle) -> bool:
     if obstacle.source is ObstacleSource.SCHEDULER:
-        return _NO_ROOM.search(obstacle.message) is not None
+        return _SHORTAGE.search(obstacle.message) is not None
     return obstacle.reason in (ObstacleReason.QUOTA_EXCEEDED, ObstacleReason.PROVISIONING_FAILED)

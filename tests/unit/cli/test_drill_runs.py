@@ -112,7 +112,7 @@ def test_the_text_states_the_volumes_and_the_verdict(status, passes, bank, capsy
     bank["status"] = status
     run(["drill", "bank", "--namespace=prod", "--yes"])
     printed = capsys.readouterr().out
-    assert "3 volumes of 1Gi" in printed
+    assert "4 volumes of 1Gi" in printed
     assert ("The drill passed." in printed) == passes
 
 

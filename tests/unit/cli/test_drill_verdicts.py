@@ -175,7 +175,7 @@ def test_a_copy_waits_while_it_has_only_the_default_status_of_the_crd():
 
 @pytest.mark.parametrize(
     ("nodes", "destination", "count"),
-    [(3, {"s3": {"bucket": "b"}}, 9), (3, {"volumeSnapshot": {}}, 10), (1, {"s3": {"bucket": "b"}}, 4)],
+    [(3, {"s3": {"bucket": "b"}}, 10), (3, {"volumeSnapshot": {}}, 11), (1, {"s3": {"bucket": "b"}}, 4)],
 )
 def test_the_plan_counts_the_small_volumes_of_a_twin_with_a_backup_and_an_archive(nodes, destination, count):
     schedule = {"kind": "CCFBackupSchedule", "spec": {"destination": destination}}

@@ -84,12 +84,12 @@ def _size_volumes(plan: Plan, sizes: Sequence[str]) -> None:
     smallest, *larger = sizes
     twin.resize(smallest)
     twin.larger_sizes = larger
-    count = twin.largest_network()["spec"]["nodes"]
+    count = twin.spec["nodes"] + 1  # A replacement can get a new volume.
     for manifest in plan.objects:
         count += twin.spec["nodes"]
         if SNAPSHOT in manifest["spec"]["destination"]:
             count += 1  # Its verification needs a volume.
-    plan.volumes.append(f"The twin needs {count} volumes of {smallest} in total, or more if a node cannot reuse one.")
+    plan.volumes.append(f"The twin needs about {count} volumes of {smallest} in total.")
     if larger:
         plan.volumes.append(f"If the storage driver refuses that size, the drill tries {' and then '.join(larger)}.")
         plan.untested.append(f"Whether the cluster can provide more volumes of {larger[-1]}.")

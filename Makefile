@@ -2,7 +2,7 @@
 # docs/get-started/requirements.md lists. `make check`, and `make demo` on an existing cluster, require neither Go nor root.
 SHELL := bash
 .DELETE_ON_ERROR:
-.PHONY: help check prerequisites lock test test-slow test-extended list-extended binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all e2e-gitops bench bench-ledger bench-fresh-ledger bench-power-cut bench-lost-host bench-used-volumes bench-reader bench-rollout bench-backup bench-archive bench-durability soak fuzz demo demo-clean demo-vm cluster cluster-down plugin release install-manifest crd docs docs-site clean
+.PHONY: help check prerequisites lock test test-slow test-extended list-extended binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all e2e-gitops bench bench-ledger bench-fresh-ledger bench-power-cut bench-lost-host bench-client-outage bench-used-volumes bench-reader bench-rollout bench-backup bench-archive bench-durability soak fuzz demo demo-clean demo-vm cluster cluster-down plugin release install-manifest crd docs docs-site clean
 
 # sudo removes Go's usual directories from the PATH. On Debian, a user's PATH lacks the system programs.
 export PATH := $(PATH):/usr/sbin:/sbin:/usr/local/go/bin:/snap/bin
@@ -196,6 +196,9 @@ bench-power-cut: $(STAMP) ## Compare recoveries of empty and long ledgers after 
 
 bench-lost-host: $(STAMP) ## Compare an ordinary recovery with one while a host stays down. RUNS=n repeats each (default 3)
 	$(BIN)/python -m e2e.bench.lost_host $(if $(RUNS),--runs $(RUNS))
+
+bench-client-outage: $(STAMP) ## Measure the outage that a client sees after a majority crashes, with default agents. RUNS=n repeats it (default 3)
+	$(BIN)/python -m e2e.bench.client_outage $(if $(RUNS),--runs $(RUNS))
 
 bench-used-volumes: $(STAMP) ## Compare recoveries of a long ledger with spare volumes and of new networks, with a lost host or a skipped primary. SIZE=1GB RUNS=3
 	$(BIN)/python -m e2e.bench.used_volumes $(if $(SIZE),--size $(SIZE)) $(if $(RUNS),--runs $(RUNS))

@@ -18,7 +18,7 @@ from ccf_operator.cli.drill.inventory import Inventory, new_name
 from ccf_operator.cli.drill.locations import address
 from ccf_operator.cli.drill.original import Original
 from ccf_operator.cli.drill.plan import KEYS_ADVICE, Plan
-from ccf_operator.cli.drill.real_recoveries import real_networks, refuse_start
+from ccf_operator.cli.drill.real_recoveries import require_no_recovery
 from ccf_operator.cli.drill.step import Step
 from ccf_operator.cli.drill.verdicts import describe_copy
 from ccf_operator.cli.errors import Exit, Failure
@@ -76,8 +76,7 @@ async def _next_network(plan: Plan, copy: Copy) -> Exercises:
     previous = plan.networks[-1]
     await previous.inventory.require_record()
     await previous.inventory.delete_network()
-    for network in await real_networks(previous.inventory.kubectl):
-        refuse_start(network)
+    await require_no_recovery(previous.inventory.kubectl)
     # Its record needs no heartbeat. No other run deletes anything while that of the first record continues.
     inventory = Inventory(previous.inventory.kubectl, new_name(), previous.inventory.timeout)
     plan.networks.append(replace(previous, inventory=inventory, spec=previous.spec | {"restoreDrill": copy.restore}))

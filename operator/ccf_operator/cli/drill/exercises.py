@@ -36,6 +36,7 @@ from ccf_operator.cli.drill.real_recoveries import give_way, real_networks
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.sessions.session import Session
 from ccf_operator.domain.quorum.quorum_loss import majority
+from ccf_operator.kube.parsing import volume_snapshot_view
 from ccf_operator.model import labels
 
 STALLED_SECONDS = 45.0
@@ -163,8 +164,8 @@ class Exercises:
     async def _fit_snapshots(self) -> None:
         """A driver can round a small volume up, and then restores its snapshot only to a volume of that size."""
         for snapshot in await self.inventory.snapshots():
-            needed = str(snapshot.get("status", {}).get("restoreSize") or 0)
-            if is_smaller(self.spec["storage"]["size"], needed):
+            needed = volume_snapshot_view(snapshot).restore_size
+            if needed is not None and is_smaller(self.spec["storage"]["size"], needed):
                 await self._enlarge(needed)
 
     async def _enlarge(self, size: str) -> None:

@@ -18,7 +18,7 @@ from ccf_operator.cli.drill.inventory import Inventory, another_drill, find_dril
 from ccf_operator.cli.drill.options import DrillOptions
 from ccf_operator.cli.drill.original import Original
 from ccf_operator.cli.drill.pod_labels import selected_labels
-from ccf_operator.cli.drill.real_recoveries import real_networks, refuse_start
+from ccf_operator.cli.drill.real_recoveries import require_no_recovery
 from ccf_operator.cli.drill.step import Step
 from ccf_operator.cli.drill.twin import twin_spec
 from ccf_operator.cli.new_network.options import read_constitution
@@ -81,8 +81,7 @@ async def _check(plan: Plan, config_map: Object, omitted: Sequence[str]) -> str:
     """Check that the drill may start, and create its record."""
     exercises = plan.networks[0]
     inventory = exercises.inventory
-    for network in await real_networks(inventory.kubectl):
-        refuse_start(network)
+    await require_no_recovery(inventory.kubectl)
     objects = [config_map, exercises.largest_network(), *plan.objects]
     warning = await check_cluster(inventory.kubectl, objects, exercises.route, omitted)
     await inventory.create(config_map)

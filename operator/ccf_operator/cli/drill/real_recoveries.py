@@ -31,7 +31,13 @@ async def real_networks(kubectl: Kubectl) -> list[Network]:
     return networks
 
 
-def refuse_start(network: Network) -> None:
+async def require_no_recovery(kubectl: Kubectl) -> None:
+    """Raise Failure if a drill must not create a network in the namespace now. Raises KubectlFailed."""
+    for network in await real_networks(kubectl):
+        _refuse_start(network)
+
+
+def _refuse_start(network: Network) -> None:
     """Raise Failure if the network is recovering.
 
     A recovery that waits for an administrator counts only if it lacks resources. That person may need a drill.

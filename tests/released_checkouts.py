@@ -9,7 +9,7 @@ import pytest
 
 from pages import ROOT
 
-LATEST_RELEASE = "d41ba519"
+LATEST_RELEASE = "5a2af9da"
 
 
 def unpack(release: str, directory: Path, *paths: str) -> Path:

@@ -29,6 +29,7 @@ UPGRADE_PAGES = {
     "b6311d00": "how-to/upgrade-the-operator.md",
     "3a9ebfb9": "operate/upgrade-the-operator.md",
     "d4580347": "operate/upgrade-the-operator.md",
+    "d41ba519": "operate/upgrade-the-operator.md",
 }
 """The older releases, and the page on which each documents the upgrade of the operator."""
 

@@ -12,6 +12,7 @@ from ccf_operator.cli.arguments import key_files, key_owners, saved_keys
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.drill import inventory
+from ccf_operator.cli.governance import removals
 from ccf_operator.cli.sessions.knowledge import read_agent_state
 from ccf_operator.cli.sessions.record_files import record_file
 from ccf_operator.member import agent_state
@@ -70,6 +71,12 @@ async def test_record_of_a_service_is_found_and_loses_no_value(release):
     file = await record_file(Target(Kubectl(), None, read(release, "service.json")["url"]))
     rewritten = agent_state.to_file(agent_state.Stored(read_agent_state(file), member=None))
     assert list(lost(json.loads(file.read_bytes()), rewritten)) == []
+
+
+@pytest.mark.parametrize("release", releases_with("removals.json"))
+def test_recorded_removals_are_kept_when_another_is_added(release):
+    removals.record([{"name": "remove_user", "args": {"user_id": "another"}}])
+    assert removals.recorded() == {*read(release, "removals.json"), "another"}
 
 
 @pytest.mark.parametrize("release", releases_with("drill.json"))

@@ -14,7 +14,7 @@ from ccf_operator.backup.archive.signalling import is_copy, is_written_by_alias
 from ccf_operator.backup.restoring import restore
 from ccf_operator.backup.verification import verify_stored
 from ccf_operator.cli.governance.offline_signing import load, read_signature
-from ccf_operator.contract.site_signals import Heartbeat, Standbys
+from ccf_operator.contract.site_signals import Challenge, Heartbeat, Standbys
 from ccf_operator.contract.volume_annotation import read_annotation, write_annotation
 from ccf_operator.controller.network_object import status_of, to_wire
 from ccf_operator.domain.observation import memory_on
@@ -94,6 +94,13 @@ def test_site_signals_lose_no_value_and_still_match_their_location(release, tmp_
     assert list(lost(read(release, "signals.json"), found)) == []
     assert not is_copy(signals.read(Heartbeat), WEST)
     assert not is_written_by_alias(signals, EAST)
+
+
+@pytest.mark.parametrize("release", releases_with("challenge.json"))
+def test_archive_challenge_loses_no_value(release, tmp_path) -> None:
+    bucket = shutil.copytree(FIXTURES / release / "archive/store/bank", tmp_path / "bank")
+    challenge = ArchiveLog(store_in(bucket)).signals.read(Challenge)
+    assert list(lost(read(release, "challenge.json"), challenge.model_dump(mode="json", by_alias=True))) == []
 
 
 @pytest.mark.parametrize("release", RELEASES)

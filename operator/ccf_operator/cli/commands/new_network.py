@@ -28,6 +28,7 @@ from ccf_operator.cli.new_network import applying
 from ccf_operator.cli.new_network.blueprint import MANIFEST, Blueprint, network_manifest
 from ccf_operator.cli.new_network.directory import with_keys, write_directory
 from ccf_operator.cli.new_network.options import NetworkOptions, read_blueprint
+from ccf_operator.cli.new_network.unattended import Unattended, find_obstacles, remaining_steps
 from ccf_operator.cli.sessions.record_files import forget_record
 from ccf_operator.cli.sessions.service_record import warning_if_not_recorded
 from ccf_operator.model.command_lines import kubectl_command, plugin_command
@@ -36,19 +37,23 @@ NewName = Annotated[str, typer.Argument(metavar="NETWORK", help="Name of the new
 
 
 @on_cluster
-async def init(kubectl: Kubectl, name: NewName, options: NetworkOptions) -> None:
+async def init(kubectl: Kubectl, name: NewName, options: NetworkOptions, unattended: Unattended = False) -> None:
     """Write the files of a new network, ready for Git.
 
     The directory contains the manifest, the constitution, the members' public files and a kustomization. Generated
     private keys stay outside it, in ~/.config/kubectl-ccf/keys. Each cluster and namespace gets its own keys. The
     command reports the keys that it reuses, never replaces a file, and does not connect to the cluster.
+
+    For production, add --unattended.
     """
-    requested = read_blueprint(name, kubectl.namespace, options)
+    requested = read_blueprint(name, kubectl.namespace, options, unattended=unattended)
     directory, out = options.directory or Path(name), console()
     checked = await with_keys(Target(kubectl, name), requested, directory, generate=False)
     blueprint = await _write_files(out, Target(kubectl, name), checked, directory)
     if not options.dev and requested.threshold == requested.shares:
         warn("If one member loses a key, you cannot recover the service. Use more members than the threshold.")
+    for obstacle in find_obstacles(requested) if unattended else ():
+        warn(obstacle)
     if kubectl.namespace is not None:
         command = kubectl_command("create", "namespace", kubectl.namespace)
         _suggest(out, "Create the namespace, unless it exists:", command)
@@ -70,6 +75,10 @@ async def init(kubectl: Kubectl, name: NewName, options: NetworkOptions) -> None
     )
     if generated := [one.name for one in requested.members if not one.certificate and not one.is_operator]:
         _suggest_member(out, name, generated[0])
+    if unattended:
+        out.print("\nThese steps remain before the network runs without an administrator:")
+        for number, step in enumerate(remaining_steps(requested), 1):
+            out.print(Text(f"  {number}. {step}"), soft_wrap=True)
 
 
 @on_cluster

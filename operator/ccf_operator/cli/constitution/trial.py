@@ -101,6 +101,11 @@ def try_constitution(source: str, version: CCFVersion, sample: SampleService) ->
     ]
 
 
+def lets_operator_replace_nodes(source: str, version: CCFVersion, sample: SampleService) -> bool:
+    """Return whether the constitution accepts the operator member's node changes without votes."""
+    return _Trial(source, version, sample).passes_node_changes()
+
+
 def warn_about(findings: Sequence[Finding]) -> None:
     """Print one warning for each distinct problem."""
     problems = [finding for finding in findings if finding.verdict is not Verdict.WORKS]
@@ -160,6 +165,11 @@ class _Trial:
             yield self._try(action, Proposer.MEMBERS, Situation.OPEN)
         if supports(self._version, Capability.COSE_ONLY_LEDGERS):
             yield self._try(adding, Proposer.MEMBERS, Situation.COSE_ONLY)
+
+    def passes_node_changes(self) -> bool:
+        """Return whether the operator member can trust and remove a node without votes."""
+        changes = (actions.transition_node_to_trusted(JOINER, _SINCE), actions.remove_node(NODE))
+        return all(self._passes_without_votes(action, self._operator) for action in changes)
 
     def code_upgrade_actions(self) -> Iterator[Finding]:
         """Test the actions that allow nodes with new code to join.

@@ -29,6 +29,10 @@ _HEADER = """\
 """
 _DEVELOPMENT = "# These settings are for development only.\n"
 _PRODUCTION = "# Synchronous durability needs volumes with ext4 or XFS. Use Periodic for other file systems.\n"
+_UNATTENDED = """\
+# ignoreFirstSigterm needs /bin/sh and sleep in the image.
+# With allVolumesVerified, a recovery can lose committed transactions that had not reached any disk, without asking you.
+"""
 
 
 @dataclass(frozen=True)
@@ -62,6 +66,8 @@ class Blueprint:
     constitution: Mapping[str, str]
     """The content of each file by its name, in the order in which CCF concatenates them."""
     is_development: bool = False
+    is_unattended: bool = False
+    """Whether a drain and a recovery need no administrator. The members must then include an operator member."""
     recovery_threshold: int | None = None
     command: Sequence[str] = ()
     pull_secrets: Sequence[str] = ()
@@ -85,10 +91,14 @@ class Blueprint:
         return next((member for member in self.members if member.is_operator), None)
 
     @property
+    def constitution_source(self) -> str:
+        """The constitution as CCF runs it."""
+        return "\n".join(self.constitution.values())
+
+    @property
     def operator_flag(self) -> str:
         """The key in member data with which the constitution marks an operator."""
-        source = "\n".join(self.constitution.values())
-        return next((flag for flag in OPERATOR_FLAGS if flag in source), OPERATOR_FLAGS[0])
+        return next((flag for flag in OPERATOR_FLAGS if flag in self.constitution_source), OPERATOR_FLAGS[0])
 
     @property
     def operator_secret(self) -> str:
@@ -131,6 +141,9 @@ def network_manifest(blueprint: Blueprint) -> Object:
         spec["pods"] = {"hostSpread": Spread.REQUIRED.value, "resources": {"requests": {"cpu": "1", "memory": "1Gi"}}}
     if blueprint.storage_class is not None:
         spec["storage"]["storageClassName"] = blueprint.storage_class
+    if blueprint.is_unattended:
+        spec["ignoreFirstSigterm"] = True
+        spec["recovery"] = {"fenceStuckQuorumAfter": "2m", "standingApproval": {"allVolumesVerified": True}}
     return {"apiVersion": labels.API_VERSION, "kind": labels.KIND, "metadata": metadata, "spec": spec}
 
 
@@ -161,6 +174,8 @@ def directory_files(blueprint: Blueprint) -> dict[str, str]:
         ],
     }
     header = _HEADER + (_DEVELOPMENT if blueprint.is_development else _PRODUCTION)
+    if blueprint.is_unattended:
+        header += _UNATTENDED
     return {
         **{f"{folder}/{name}": text for folder, files in blueprint.folders.items() for name, text in files.items()},
         MANIFEST: header + _to_yaml(network_manifest(blueprint)),

@@ -24,6 +24,7 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.identity import load_encryption_public_key, parse_certificate
 from ccf_operator.cli.governance.participants import read_certificate
 from ccf_operator.cli.new_network.blueprint import Blueprint, InitialMember, network_manifest
+from ccf_operator.cli.new_network.unattended import refuse_contradictions
 from ccf_operator.constitution import engine
 from ccf_operator.domain.spec_references import resolve
 from ccf_operator.inputs import limits
@@ -65,7 +66,8 @@ OperatorMember = Annotated[
     bool | None,
     typer.Option(
         "--operator-member/--no-operator-member",
-        help="Generate a member with which the operator replaces failed nodes. This is the default only with --dev.",
+        help="Generate a member with which the operator replaces failed nodes. This is the default only with --dev "
+        "or --unattended.",
     ),
 ]
 Command = Annotated[
@@ -109,7 +111,7 @@ class NetworkOptions:
     storage_class: StorageClass = None
 
 
-def read_blueprint(name: str, namespace: str | None, options: NetworkOptions) -> Blueprint:
+def read_blueprint(name: str, namespace: str | None, options: NetworkOptions, *, unattended: bool = False) -> Blueprint:
     """Return the network that the options describe, without generated keys. Raises Failure if they are invalid."""
     _check_name(name, "network", 40)
     if not name[0].isalpha():
@@ -119,7 +121,7 @@ def read_blueprint(name: str, namespace: str | None, options: NetworkOptions) ->
     # Keys are reused by name. The prefix keeps development keys out of a production network with the same name.
     prefix = "dev-" if options.dev else ""
     members = [_read_member(text) for text in options.members or [f"{prefix}member"]]
-    if options.dev if options.operator_member is None else options.operator_member:
+    if (options.dev or unattended) if options.operator_member is None else options.operator_member:
         members.append(InitialMember(f"{prefix}operator", encryption_key=None, is_operator=True))
     [(commonest, count)] = Counter(member.name for member in members).most_common(1)
     if count > 1:
@@ -138,14 +140,17 @@ def read_blueprint(name: str, namespace: str | None, options: NetworkOptions) ->
         members,
         constitution,
         is_development=options.dev,
+        is_unattended=unattended,
         recovery_threshold=options.recovery_threshold,
         command=options.command or (),
         pull_secrets=options.pull_secrets or (),
         storage_class=options.storage_class,
     )
     check_blueprint(blueprint)
+    if unattended:
+        refuse_contradictions(blueprint)
     if options.constitution or constitution != requested:
-        _try_constitution("\n".join(blueprint.constitution.values()))
+        _try_constitution(blueprint.constitution_source)
     return blueprint
 
 

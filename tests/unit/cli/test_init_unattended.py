@@ -1,0 +1,113 @@
+"""Tests `init --unattended`, and that the commands without it still write the released files."""
+
+from __future__ import annotations
+
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+import yaml
+
+import voting_rules
+from ccf_operator.cli.app import run
+from ccf_operator.cli.errors import Exit
+from released_checkouts import unpack
+from unit.cli.test_init import CREATE, INIT, admit_dry_runs, files, kubectl, written_network  # noqa: F401
+
+UNATTENDED = [*INIT, "--unattended", "--member=a", "--member=b", "--member=c"]
+APPLY = "export function apply(proposal, id) {}"
+
+
+def written_spec(directory):
+    return yaml.safe_load(Path(directory, "network.yaml").read_text())["spec"]
+
+
+def test_option_adds_only_the_operator_member_and_three_settings(capsys):
+    assert run([*INIT, "--member=a", "--member=b", "--member=c", "--operator-member", "--directory=plain"]) == Exit.DONE
+    assert "steps remain" not in capsys.readouterr().out
+    assert run(UNATTENDED) == Exit.DONE
+    assert written_spec("bank") == written_spec("plain") | {
+        "ignoreFirstSigterm": True,
+        "recovery": {"fenceStuckQuorumAfter": "2m", "standingApproval": {"allVolumesVerified": True}},
+    }
+    assert written_network()[1].problems == ()
+    assert all(line.startswith("Reusing the key") for line in capsys.readouterr().err.splitlines())
+
+
+def test_command_prints_the_steps_that_remain(capsys):
+    assert run(UNATTENDED) == Exit.DONE
+    printed = capsys.readouterr().out
+    for step in ("operatorMembers", "create secret tls bank-operator", "spare", "bank-governance", "agents", "drill"):
+        assert step in printed
+    assert "outOfService" not in Path("bank/network.yaml").read_text()
+
+
+def test_help_states_the_possible_loss_and_the_need_for_a_shell(capsys):
+    assert run(["init", "--help"]) == Exit.DONE
+    text = " ".join(re.findall(r"[\w/-]+", capsys.readouterr().out))
+    assert "can lose committed transactions" in text
+    assert "/bin/sh" in text
+
+
+@pytest.mark.parametrize(
+    ("arguments", "cause"),
+    [
+        pytest.param([*UNATTENDED, "--no-operator-member"], "needs the operator member", id="no operator member"),
+        pytest.param([*UNATTENDED, "--constitution=majority.js"], "is_operator", id="no operator flag"),
+        pytest.param([*UNATTENDED, "--member=operator"], "More than one member", id="name of the operator member"),
+        pytest.param([*CREATE, "--dev", "--unattended"], "--unattended", id="create"),
+    ],
+)
+def test_contradiction_is_refused_before_anything_is_written(arguments, cause, capsys):
+    Path("majority.js").write_text(voting_rules.MAJORITY + APPLY)
+    before = files()
+    assert run(arguments) == Exit.USAGE
+    assert cause in " ".join(capsys.readouterr().err.split())
+    assert files() == before
+
+
+@pytest.mark.parametrize(
+    ("options", "warning"),
+    [
+        (["--nodes=1"], "at least three nodes"),
+        (["--nodes=2"], "at least three nodes"),
+        (["--recovery-threshold=1"], "acceptMinorityThreshold"),
+        (["--member=d", "--recovery-threshold=2"], "acceptMinorityThreshold"),
+        (["--constitution=votes.js"], "a drain waits for the members"),
+    ],
+)
+def test_choice_that_can_need_a_manual_step_gets_a_warning(options, warning, capsys):
+    Path("votes.js").write_text(voting_rules.constitution("yes * 2 > voters", "!data?.is_operator") + APPLY)
+    assert run([*UNATTENDED, *options]) == Exit.DONE
+    assert warning in " ".join(capsys.readouterr().err.split())
+
+
+@pytest.fixture(scope="module")
+def released_plugin(tmp_path_factory):
+    return unpack("5a2af9da", tmp_path_factory.mktemp("release"), "operator") / "operator"
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        INIT,
+        [*INIT, "--dev"],
+        [*INIT, "-n", "prod", "--member=a", "--member=b", "--operator-member", "--nodes=5", "--storage-class=fast"],
+        [*CREATE, "--dev", "--no-operator-member"],
+    ],
+    ids=" ".join,
+)
+def test_command_without_the_option_writes_the_bytes_of_release_0_5(command, released_plugin, kubectl):  # noqa: F811
+    admit_dry_runs(kubectl)
+    script = "import sys, ccf_operator.cli.app as app; print(app.__file__); app.run(sys.argv[1:])"
+    environment = os.environ | {"PYTHONPATH": str(released_plugin)}
+    done = subprocess.run([sys.executable, "-c", script, *command], env=environment, capture_output=True, text=True)
+    assert done.stdout.startswith(str(released_plugin)), done.stderr
+    Path("bank").rename("released")
+    run(command)  # It reuses the keys that the release generated.
+    released = {path.relative_to("released"): content for path, content in files("released").items()}
+    assert Path("network.yaml") in released
+    assert {path.relative_to("bank"): content for path, content in files("bank").items()} == released

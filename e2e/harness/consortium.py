@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import ssl
 import time
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, TypeVar
@@ -75,9 +75,13 @@ class NodeInterface:
             return asyncio.run(connect_and_run(address))
 
 
+def _test_constitution() -> dict[str, str]:
+    return {name: (FIXTURES / "constitution" / name).read_text() for name in CONSTITUTION_FILES}
+
+
 @dataclass(frozen=True)
 class Consortium:
-    """The members and the recovery threshold."""
+    """The members, the recovery threshold and the constitution."""
 
     threshold: int = 2
     members: Sequence[GeneratedMember] = field(
@@ -85,16 +89,17 @@ class Consortium:
     )
     operator: GeneratedMember | None = None
     """The operator member, which has no recovery share and is not in `members`."""
+    constitution: Mapping[str, str] = field(default_factory=_test_constitution)
+    """The content of each file by its name, in the order in which CCF concatenates them."""
 
     def config_maps(self, network: str) -> list[Object]:
         """The ConfigMaps that the manifest of a network refers to: certificates, and the constitution."""
         everybody = [*self.members, *([self.operator] if self.operator is not None else [])]
         certificates = {f"{m.name}_cert.pem": m.certificate_pem for m in everybody}
         keys = {f"{m.name}_enc_pubk.pem": m.encryption_public_key_pem for m in self.members}
-        scripts = {name: (FIXTURES / "constitution" / name).read_text() for name in CONSTITUTION_FILES}
         return [
             _config_map(f"{network}-members", {**certificates, **{k: v for k, v in keys.items() if v is not None}}),
-            _config_map(f"{network}-constitution", scripts),
+            _config_map(f"{network}-constitution", dict(self.constitution)),
         ]
 
     def references(self, network: str) -> dict[str, Any]:
@@ -111,7 +116,7 @@ class Consortium:
         operator = [named(self.operator, data={"is_operator": True})] if self.operator is not None else []
         return {
             "members": [*members, *operator],
-            "constitution": {"configMapRef": {"name": f"{network}-constitution"}, "files": list(CONSTITUTION_FILES)},
+            "constitution": {"configMapRef": {"name": f"{network}-constitution"}, "files": list(self.constitution)},
             "recoveryThreshold": self.threshold,
         }
 

@@ -78,16 +78,21 @@ async def apply(kubectl: Kubectl, blueprint: Blueprint, directory: Path, operato
 
 def operator_member_objects(blueprint: Blueprint, operators: Sequence[OperatorPod]) -> list[Object]:
     """Return the Secret with the operator member's key, and the RBAC objects that let the operator read only it."""
-    secret, role = blueprint.operator_secret, f"{blueprint.name}-ccf-operator-member"
+    secret = {
+        "apiVersion": "v1",
+        "kind": "Secret",
+        "metadata": {"name": blueprint.operator_secret},
+        "type": "kubernetes.io/tls",
+        "data": _secret_data(blueprint),
+    }
     accounts = sorted({(pod.namespace, pod.service_account) for pod in operators})
+    return [secret, *secret_access(blueprint.name, blueprint.operator_secret, accounts)]
+
+
+def secret_access(network: str, secret: str, accounts: Sequence[tuple[str, str]]) -> list[Object]:
+    """Return the Role and the RoleBinding that let ServiceAccounts, given by namespace and name, read one Secret."""
+    role = f"{network}-ccf-operator-member"
     return [
-        {
-            "apiVersion": "v1",
-            "kind": "Secret",
-            "metadata": {"name": secret},
-            "type": "kubernetes.io/tls",
-            "data": _secret_data(blueprint),
-        },
         {
             "apiVersion": f"{_RBAC}/v1",
             "kind": "Role",

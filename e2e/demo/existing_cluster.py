@@ -37,8 +37,10 @@ def approve_installation(target: Target, variables: Mapping[str, str], screen: S
     namespace = target.kubectl.namespace
     changes = [
         f"Delete namespaces {namespace} and {OPERATOR_NAMESPACE}, if an earlier run of the demo created them.",
-        f"Create namespace {namespace} with a three-node CCF network, whose PVCs request 10Gi each. The demo stops two "
-        "of these CCF nodes.",
+        f"Create namespace {namespace} with a three-node CCF network, whose PVCs request 10Gi each. The demo stops one "
+        "of these CCF nodes, and later two more.",
+        f"Create a Secret in {namespace} with a newly generated key for the operator, and a Role and a RoleBinding "
+        "that let the operator read only that Secret.",
         f"Create three member agents in {namespace}, which run the operator's image. Each has a StatefulSet, a 1Gi "
         "PVC, a ConfigMap, a Service, a ServiceAccount without permissions, and a Secret with newly generated keys.",
         "Create the ccf.dev CRDs that are missing. Existing CRDs stay unchanged.",
@@ -172,13 +174,14 @@ def _cluster_wide_operator(kubectl: Kubectl) -> OperatorName | None:
 
 
 def _check_crd_version(kubectl: Kubectl) -> None:
-    """Raise NotReady if the installed CRD belongs to a release without the governance Service and the agent."""
+    """Raise NotReady if the installed CRD belongs to a release that lacks a setting of `init --unattended`."""
     if NETWORKS not in _ccf_crds(kubectl):
         return
-    services = "{.spec.versions[*].schema.openAPIV3Schema.properties.spec.properties.services.type}"
-    if not kubectl.run("get", "crd", NETWORKS, f"--output=jsonpath={services}").strip():
+    recovery = ".spec.versions[*].schema.openAPIV3Schema.properties.spec.properties.recovery"
+    newest_setting = f"{{{recovery}.properties.fenceStuckQuorumAfter.type}}"
+    if not kubectl.run("get", "crd", NETWORKS, f"--output=jsonpath={newest_setting}").strip():
         raise NotReady(
-            f"The CRD {NETWORKS} is from a release that does not support member agents. Upgrade the operator and its "
+            f"The CRD {NETWORKS} is from a release before 0.5.0, which the demo needs. Upgrade the operator and its "
             "CRDs. If an earlier demo created them, remove that demo instead."
         )
 

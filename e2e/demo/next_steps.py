@@ -54,7 +54,7 @@ def inspection(kubectl: Kubectl, name: str, operator: tuple[str, str]) -> list[H
 
 
 def experiments(network: Network, entry: Written, certificate: Path, keys: Path) -> list[Hint]:
-    """Return the commands that read an entry and an audit log, stop another node, and list the members' keys."""
+    """Return the commands that read an entry and an audit log, stop another node, and add a user."""
     interface, kubectl = network.interface(), network.kubectl
     hints = []
     if isinstance(network.setting.faults, LocalCluster):
@@ -76,12 +76,21 @@ def experiments(network: Network, entry: Written, certificate: Path, keys: Path)
         Hint("Read an entry as a client:", read),
         Hint("Read an agent's audit log:", [f"{_command(kubectl)} exec {agent} -- cat /state/audit.jsonl"]),
         Hint(
-            "Stop a node. Its replacement waits for the members to trust it. If you stop a second node, the operator "
-            "and the agents recover the service again:",
+            "Stop a node, which the operator then replaces. If you stop two nodes together, the operator and the "
+            "agents recover the service again:",
             [kill],
         ),
-        Hint("List the members' keys, which you need to act as a member:", [f"ls {_relative(keys)}"]),
+        Hint("Add a user. This needs the votes of two members:", _add_user(network, keys)),
     ]
+
+
+def _add_user(network: Network, keys: Path) -> list[str]:
+    flags = shlex.join([*network.kubectl.context_flags, "-n", network.kubectl.namespace])
+    lines = []
+    for member in network.consortium.members[:2]:
+        certificate, key = (_relative(keys / f"{member.name}_{kind}.pem") for kind in ("cert", "privk"))
+        lines += [f"kubectl ccf user add {network.name} dave {flags} \\", f"  --cert {certificate} --key {key}"]
+    return lines
 
 
 def removal(kubectl: Kubectl) -> list[Hint]:

@@ -51,7 +51,7 @@ class Scenario:
             self._cut_power()
         else:
             self._stop_one_node()
-            self._stop_second_node()
+            self._stop_majority()
         self._watch_operator()
         self._watch_agents()
         self._verify_entries()
@@ -63,6 +63,7 @@ class Scenario:
         network.create()
         self._mark("applied")
         self._screen.say("kubectl", f"Applied CCFNetwork {network.name} with {network.nodes} nodes.")
+        self._screen.say("demo", "The network has the settings and the constitution of: kubectl ccf init --unattended")
         self._follower.until("Waiting for the nodes to join", _in_phase(Phase.AWAITING_OPEN), within=START_WITHIN)
         self._mark("awaitingOpen")
         interface = network.interface()
@@ -122,13 +123,13 @@ class Scenario:
         self._screen.say("fault", "The power is back, and the Kubernetes nodes are ready.")
 
     def _stop_one_node(self) -> None:
-        self._screen.chapter("Stop one node: the service stays available")
+        self._screen.chapter("Stop one node: the service stays available, and the operator replaces the node")
         primary = self._network.primary()
         victim = next(name for name in self._network.serving() if name != primary)
         self._kill(victim)
-        self._follower.until(
-            "Waiting for the operator to detect the failure", _in_phase(Phase.DEGRADED), within=NOTICE_WITHIN
-        )
+        self._write(self._network.interface(primary), 1)
+        self._follower.until("Waiting for the replacement", self._has_replaced(victim), within=START_WITHIN)
+        self._screen.say("operator", f"Replaced node {victim}. The operator member needed no votes.", Tone.GOOD)
         self._write_last_entries(self._network.interface(primary))
 
     def _write_last_entries(self, interface: NodeInterface) -> None:
@@ -137,9 +138,9 @@ class Scenario:
         for member, seen in self._wait_for_witnesses("Waiting for the agents to record it", kept).items():
             self._screen.say(member, f"The agent recorded TxID {seen.tx_id}, and refuses any ledger that lacks it.")
 
-    def _stop_second_node(self) -> None:
-        self._screen.chapter("Stop a second node: the service loses quorum")
-        self._kill(self._network.primary())
+    def _stop_majority(self) -> None:
+        self._screen.chapter("Stop two nodes together: the service loses quorum")
+        self._kill(self._network.primary(), self._network.backups()[0])
         self._mark("killed")
 
     def _watch_operator(self) -> None:
@@ -223,9 +224,10 @@ class Scenario:
         with self._screen.waiting(what):
             return eventually(what, read, within=START_WITHIN, every=1)
 
-    def _kill(self, pod: str) -> None:
-        self._network.setting.faults.kill_process(self._network.kubectl, pod)
-        self._screen.say("fault", f"Stopped the CCF process of node {pod}.", Tone.BAD)
+    def _kill(self, *pods: str) -> None:
+        self._network.kill(*pods)
+        for pod in pods:
+            self._screen.say("fault", f"Stopped the CCF process of node {pod}.", Tone.BAD)
 
     def _write(self, interface: NodeInterface, number: int) -> Written:
         entries = self._retry(
@@ -247,6 +249,10 @@ class Scenario:
     def _serves(self, recoveries: int) -> Callable[[NetworkStatus], bool]:
         ready = f"{self._network.nodes}/{self._network.nodes}"
         return lambda s: s.phase is Phase.RUNNING and s.recoveries == recoveries and s.ready_nodes == ready
+
+    def _has_replaced(self, node: str) -> Callable[[NetworkStatus], bool]:
+        serves = self._serves(recoveries=0)
+        return lambda s: serves(s) and not any(one.name == node and one.serving for one in s.nodes)
 
     def _mark(self, milestone: str) -> None:
         self._milestones[milestone] = datetime.now(UTC)

@@ -28,6 +28,7 @@ from e2e.harness.environment import OPERATOR_NAMESPACE, RELEASE, ROOT, NotReady,
 from e2e.harness.faults import CLUSTER
 from e2e.harness.kubectl import Kubectl, KubectlFailed
 from e2e.harness.network import Network
+from e2e.harness.recommended_setup import operator_member_objects, recommended_network
 from e2e.harness.waiting import NeverHappened
 from simulator.versions import DEFAULT
 
@@ -106,6 +107,7 @@ class Demo:
         self._screen.say("demo", "The operator is running.", Tone.GOOD)
         self._screen.say("demo", describe_ccf(os.environ))
         keys.write(network.consortium.members, BUILD / "members")
+        manifests.create(network.kubectl, operator_member_objects(network, operator))
         Scenario(network, agents, self._screen).run()
         certificate = BUILD / "service_cert.pem"
         certificate.write_text(network.identity()["service_cert.pem"])
@@ -150,11 +152,9 @@ class Demo:
         self._suggest_inspection(setting.kubectl, operator)
         clean(setting.kubectl, self._screen)
         setting.kubectl.run("create", "namespace", NAMESPACE)
-        storage = {"storageClassName": setting.faults.ext4_volumes(), "durability": "Synchronous"}
+        network = recommended_network(setting, storage_class=setting.faults.ext4_volumes())
         setting.faults.recycle_volumes()
-        return AgentPods(
-            Network(setting, spec={"storage": storage}), environment.helm, environment.operator_image
-        ), operator
+        return AgentPods(network, environment.helm, environment.operator_image), operator
 
     def _prepare_existing(self) -> tuple[AgentPods, existing_cluster.OperatorName]:
         target = select_target(os.environ, NAMESPACE)
@@ -164,10 +164,8 @@ class Demo:
             image, operator = existing_cluster.install(target, os.environ, self._screen, say)
             self._suggest_inspection(target.kubectl, operator)
             existing_cluster.wait_for_operator(target.kubectl, operator)
-        spec = {"pods": {"hostSpread": "Preferred"}}  # kind and minikube have one Kubernetes node by default.
-        if storage_class := os.environ.get("STORAGE_CLASS", ""):
-            spec["storage"] = {"storageClassName": storage_class}
-        network = Network(existing_setting(target.kubectl, image), spec=spec)
+        storage_class = os.environ.get("STORAGE_CLASS", "")
+        network = recommended_network(existing_setting(target.kubectl, image), storage_class=storage_class or None)
         deployment = target.kubectl.within(operator[0]).get("deployment", operator[1])
         operator_image = manifests.variables(deployment)["CCF_OPERATOR_IMAGE"]
         return AgentPods(network, manifests.find_helm(), operator_image, storage_class), operator

@@ -13,7 +13,7 @@ from e2e.demo.agent_pods import AgentPods
 from e2e.demo.consent import select_target
 from e2e.demo.screen import Screen
 from e2e.harness.environment import NotReady, existing_setting
-from e2e.harness.network import Network
+from e2e.harness.recommended_setup import operator_member_objects, recommended_network
 from hack import install_manifest
 from integration.conftest import OPERATOR_USER
 from integration.control_plane import running
@@ -53,7 +53,7 @@ def test_manifest_installs_on_an_empty_cluster_and_the_demo_does_not_remove_it(b
         assert [one["metadata"].get("deletionTimestamp") for one in remaining] == [None] * (len(installed) + 1)
 
         # The API server accepts the demo's agents, and each of their objects has the demo's label.
-        network = Network(existing_setting(target.kubectl, "ccf:1"))
+        network = recommended_network(existing_setting(target.kubectl, "ccf:1"))
         agents = AgentPods(network, manifests.find_helm(), "example.test/operator:1", "disk")
         certificate = network.consortium.members[0].certificate_pem
         with pytest.raises(NotReady, match="Virtual"):
@@ -63,11 +63,19 @@ def test_manifest_installs_on_an_empty_cluster_and_the_demo_does_not_remove_it(b
         kinds = "statefulsets,pvc,configmaps,services,serviceaccounts,secrets"  # the kinds that the prompt lists
         assert len(target.kubectl.run("get", kinds, existing_cluster.OWNED, "-o", "name").split()) == len(objects) == 18
 
-        # The demo refuses the CRD of a release without the governance Service.
+        # An operator that was already installed can read the demo's operator member, and no other Secret.
+        manifests.create(target.kubectl, operator_member_objects(network, ("ccf-operator", "ccf-operator")))
+        for secret, code in (("bank-operator", 0), ("alice-agent", 1)):
+            answer = cluster.kubectl("auth", "can-i", "get", f"secret/{secret}", "-n", "ccf-demo", account)
+            assert answer.returncode == code
+        target.kubectl.run("create", "--dry-run=server", "-f", "-", stdin=json.dumps(network.manifest()))
+
+        # The demo refuses the CRD of a release without `fenceStuckQuorumAfter`.
         kubectl.run("label", "namespace", "ccf-demo", f"{manifests.LABEL}={manifests.OWNER}")
         kubectl.run("delete", "deployment", "ccf-operator")
         spec = "/spec/versions/0/schema/openAPIV3Schema/properties/spec"
-        removed = ("properties/services", "x-kubernetes-validations")  # A rule names the field.
+        recovery = "properties/recovery"
+        removed = (f"{recovery}/properties/fenceStuckQuorumAfter", f"{recovery}/x-kubernetes-validations")
         patch = json.dumps([{"op": "remove", "path": f"{spec}/{path}"} for path in removed])
         kubectl.run("patch", "crd", existing_cluster.NETWORKS, "--type=json", "--patch", patch)
         with pytest.raises(NotReady, match=existing_cluster.NETWORKS):

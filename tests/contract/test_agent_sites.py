@@ -92,6 +92,22 @@ async def test_site_that_hangs_is_awaited_once_and_noticed_when_it_returns(agent
         await finder.close()
 
 
+async def test_agent_with_one_site_awaits_a_hanging_address_once_and_notices_its_return(agents, sites, monkeypatch):
+    [clients], identity = agents.policy["siteUrls"], agents.members[0].loop.report.witnessed.identity
+    sites["west"] = HANGS
+    finder = Sites([agents.url], [clients])
+    is_answering = partial(finder.is_answering, clients, identity, proxy_works=False)
+    monkeypatch.setattr(reading, "PROBE_TIMEOUT", 0.05)
+    assert await is_answering() is False
+    # From here on, waiting for a timeout would fail the test.
+    monkeypatch.setattr(reading, "PROBE_TIMEOUT", 3600)
+    async with asyncio.timeout(30):
+        assert await is_answering() is False
+        sites["west"] = sites["east"]
+        await until(is_answering)
+        await finder.close()
+
+
 async def test_loss_is_accepted_only_within_the_limit_and_also_in_a_second_attempt(agents, sites, tmp_path):
     [agent] = agents.members
     seen = agent.loop.report.witnessed.tx_id

@@ -1,7 +1,7 @@
 """Finds the service at any of a network's sites, and looks for earlier services at all known addresses.
 
-A lost site often drops packets, so each attempt to reach it lasts until its timeout. If the network has several sites,
-such attempts continue in the background while the agent works with the site that responds.
+A lost site often drops packets, and so can a load balancer that has no healthy backend. Each attempt to reach such an
+address lasts until its timeout, so it continues in the background while the agent works with the address that responds.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from ccf_operator.runtime.cancellation import cancel_and_wait
 RETRY_INTERVAL = 0.5
 """Seconds between attempts to reach a site that has no service, while another site has not responded yet."""
 SHORT_WAIT = 0.25
-"""How long a poll waits for an address at which the previous probe has just timed out, in seconds."""
+"""How long a poll waits for the new probe of an address at which the previous one has just timed out, in seconds."""
 
 
 class Sites:
@@ -65,15 +65,17 @@ class Sites:
         return None
 
     async def is_answering(self, url: str, identity: Identity, *, proxy_works: bool) -> bool | None:
-        """Call `reading.is_answering`. With several sites, a recent timeout stands while the next probe is running."""
-        if len(self._urls) == 1:
-            return await reading.is_answering(url, identity, proxy_works=proxy_works)
+        """Call `reading.is_answering`. A recent timeout stands while the next probe is running."""
         key = url, identity.key
-        if key not in self._probes:
+        is_running = key in self._probes
+        if not is_running:
             self._probes[key] = asyncio.create_task(self._probe(url, identity, proxy_works))
         probe = self._probes[key]
-        is_silent = time.monotonic() - self._timed_out_at.get(key, -math.inf) < 2 * reading.PROBE_TIMEOUT
-        await asyncio.wait([probe], timeout=SHORT_WAIT if is_silent else None)
+        has_just_timed_out = time.monotonic() - self._timed_out_at.get(key, -math.inf) < 2 * reading.PROBE_TIMEOUT
+        if not has_just_timed_out:
+            await asyncio.wait([probe])
+        elif not is_running:
+            await asyncio.wait([probe], timeout=SHORT_WAIT)
         return probe.result() if probe.done() else False
 
     async def _probe(self, url: str, identity: Identity, proxy_works: bool) -> bool | None:

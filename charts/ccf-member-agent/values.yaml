@@ -8,7 +8,8 @@ serviceCertificate: ""
 policy:
   # With `Observe`, the agent runs every check and only reports. With `Act`, it also votes and submits your share.
   mode: Observe
-  # How long the old service must be unreachable before the agent signs for a recovered one.
+  # How long the old service must be unreachable before the agent signs for a recovered one. 5s is enough within one
+  # cluster. Keep 2m with a standby, and for a rebuilt or restored cluster.
   oldServiceDownFor: 2m
   # Other HTTPS addresses at which the old service might still respond, such as the address that clients use.
   otherUrls: []

@@ -32,6 +32,8 @@ from ccf_operator.model.text import printable_line
 _SETTINGS = """\
 # Review each value that was taken on trust. Then rehearse a recovery, and change the mode to Act.
 mode: Observe
+# If recoveries stay within one cluster, 5s shortens each outage. The agent then no longer catches a mistaken recovery
+# whose old service returns within two minutes. Keep 2m with a standby, and for a rebuilt or restored cluster.
 oldServiceDownFor: 2m
 # The agent refuses a recovered service that appears this long after it last witnessed the old one.
 maxBlindTime: 30m

@@ -1,106 +1,277 @@
-"""A client of a CCF service that goes on through a disaster recovery, without a restart.
+"""An example client that keeps working when a recovery changes the certificate of a CCF service.
 
-Mount the ConfigMap `<network>-service-identity` as a directory (no `subPath`: such a mount is never updated). The
-kubelet replaces all of its files at once, some time after the operator has; this client looks at `bundle.pem` before
-each request, and again whenever a node's certificate is not one it trusts. Needs httpx.
+It needs Python 3.11, httpx and cryptography. Copy it and adapt it. It is not a stable interface.
 
-    client = FollowingClient("https://bank.default.svc:8080", Path("/etc/ccf/bank/bundle.pem"))
-    answer = await client.request("GET", "/app/journal?key=hello")
+    async with FollowingClient("https://bank.default.svc:8080", from_config_map("bank")) as client:
+        response = await client.request("POST", "/app/journal", json={"key": "hello", "value": "world"})
+        response.raise_for_status()
+        outcome = await client.wait_for_commit(response)
 """
 
 from __future__ import annotations
 
 import asyncio
+import ipaddress
+import logging
+import os
 import ssl
 import time
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
+from enum import StrEnum
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
 
 import httpx
+from cryptography import x509
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
-LOOK_AGAIN = 0.5
-"""Seconds between two tries while a node shows a certificate that the mounted file does not know yet."""
+SERVICE_ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
+FETCH_INTERVAL = 0.25
+"""The shortest time between two fetches of the certificate, in seconds."""
+POLL_INTERVAL = 0.1
+_FAILURES = (httpx.HTTPError, OSError, KeyError, ValueError)
+
+log = logging.getLogger(__name__)
+
+Source = Callable[[], Awaitable[str]]
+"""Fetches the current service certificate."""
 
 
-@dataclass
-class _Trusting:
-    """Connections that trust one content of the file, and how many requests are under way on them."""
+class NotSent(httpx.TransportError):
+    """The client found no service that it trusts, so it did not send the request."""
 
-    bundle: str
-    http: httpx.AsyncClient
-    under_way: int = 0
+
+class ServiceReplaced(httpx.TransportError):
+    """The response came from a service that the client left while it waited."""
+
+
+class Outcome(StrEnum):
+    COMMITTED = "Committed"
+    INVALID = "Invalid"
+    """The write is not in the ledger. You can send it again."""
+    UNKNOWN = "Unknown"
+    """The write may have committed. Read your data before you send it again."""
+
+
+def from_config_map(network: str, namespace: str | None = None) -> Source:
+    """Read the certificate from the Kubernetes API with the pod's ServiceAccount. See certificate-reader.yaml."""
+    namespace = namespace or (SERVICE_ACCOUNT / "namespace").read_text().strip()
+    host, port = os.environ["KUBERNETES_SERVICE_HOST"], int(os.environ["KUBERNETES_SERVICE_PORT"])
+    path = f"/api/v1/namespaces/{namespace}/configmaps/{network}-service-identity"
+    url = httpx.URL(scheme="https", host=host, port=port, path=path)
+    tls = ssl.create_default_context(cafile=SERVICE_ACCOUNT / "ca.crt")
+
+    async def fetch() -> str:
+        token = (SERVICE_ACCOUNT / "token").read_text().strip()  # The kubelet rotates it.
+        response = await _download(url, tls, {"Authorization": f"Bearer {token}"})
+        return str(response.json()["data"]["service_cert.pem"])
+
+    return fetch
+
+
+def from_agent(url: str, proxy_ca: Path | None = None) -> Source:
+    """Read the certificate from an Observe agent, for example at http://127.0.0.1:8081/service_cert.pem."""
+    parsed = httpx.URL(url)
+    if parsed.scheme != "https" and not (parsed.scheme == "http" and _is_loopback(parsed.host)):
+        raise ValueError(f"Anyone on the path to {url} could replace the certificate. Use HTTPS or a loopback address.")
+    tls = ssl.create_default_context(cafile=proxy_ca)
+
+    async def fetch() -> str:
+        return (await _download(parsed, tls, {})).text
+
+    return fetch
+
+
+@dataclass(frozen=True)
+class Service:
+    """A service that has proved its key. A recovery changes the key, and a renewal changes only the certificate."""
+
+    certificate: str
+    tls: ssl.SSLContext
+    key: bytes
+    recovery_count: int
+    first_seqno: int
+    previous_key: bytes | None
 
 
 @dataclass
 class FollowingClient:
-    """Sends requests to a service whose certificates are in a file that changes.
-
-    `patience` is how long, in seconds, a request waits for a file that knows the service: the kubelet may take 90 s
-    and more to show what the operator has written.
-    """
+    """Sends requests to one network. Concurrent tasks can share it. Times are in seconds."""
 
     url: str
-    bundle: Path
-    patience: float = 120.0
-    timeout: float = 10.0
-    _now: _Trusting | None = field(default=None, init=False)
-    _before: list[_Trusting] = field(default_factory=list, init=False)
+    source: Source
+    user: tuple[Path, Path] | None = None
+    """The files with the user's certificate and private key."""
+    timeout: float = 5.0
+    """How long a node can stay unresponsive before the request fails."""
+    patience: float = 30.0
+    """How long a request waits for a certificate that matches the service."""
+    _service: Service | None = field(default=None, init=False)
+    _old_keys: set[bytes] = field(default_factory=set, init=False)
+    _fetched: str = field(default="", init=False)
+    _must_fetch: bool = field(default=True, init=False)
+    _next_fetch: float = field(default=0.0, init=False)
+    _lock: asyncio.Lock = field(default_factory=asyncio.Lock, init=False)
+    _idle: list[httpx.AsyncClient] = field(default_factory=list, init=False)
+    """Each has one connection, so that closing it interrupts no other request."""
 
-    async def request(self, method: str, path: str, **more: Any) -> httpx.Response:
-        """One request; `more` goes to httpx. Raises httpx.TransportError.
+    async def __aenter__(self) -> Self:
+        return self
 
-        It is sent again only where no connection came about, so never twice.
+    async def __aexit__(self, *_: object) -> None:
+        await self.close_connections()
+
+    async def request(self, method: str, path: str, **options: Any) -> httpx.Response:
+        """Send a request at most once, and return the response with any status. `options` go to httpx.
+
+        Raises httpx.TransportError. After NotSent, httpx.ConnectError or httpx.ConnectTimeout, no node has received
+        the request. After any other error, a write may have run.
         """
-        deadline = time.monotonic() + self.patience
-        while True:
+        problem: Exception | None = None
+        deadline = asyncio.get_running_loop().time() + self.patience
+        while asyncio.get_running_loop().time() < deadline:
             try:
-                return await self._send(method, path, **more)
-            except httpx.ConnectError as error:
-                if not _is_a_stranger(error) or time.monotonic() >= deadline:
-                    raise
-            await asyncio.sleep(LOOK_AGAIN)
+                async with asyncio.timeout_at(deadline), self._lock:
+                    service = await self._follow()
+            except _FAILURES as error:
+                problem = error
+            else:
+                try:
+                    return await self._send(service, method, path, **options)
+                except httpx.ConnectError as error:
+                    if not _is_certificate_error(error):
+                        raise
+                    problem = error
+            self._must_fetch = True
+            await asyncio.sleep(POLL_INTERVAL)
+        raise NotSent(f"Found no trusted service at {self.url}: {problem!r}") from problem
 
-    async def aclose(self) -> None:
-        """Close all connections."""
-        for trusting in (*self._before, *([self._now] if self._now is not None else [])):
-            await trusting.http.aclose()
-        self._before, self._now = [], None
+    async def wait_for_commit(self, write: httpx.Response, within: float = 60.0) -> Outcome:
+        """Return what became of a write. `write` is a successful response from `request`."""
+        tx_id = write.headers.get("x-ms-ccf-transaction-id")
+        if tx_id is None or not write.is_success:
+            raise ValueError(f"The response with status {write.status_code} does not belong to a transaction.")
+        with suppress(TimeoutError):
+            async with asyncio.timeout(within):
+                while True:
+                    with suppress(httpx.HTTPError):
+                        response = await self.request("GET", "/node/tx", params={"transaction_id": tx_id})
+                        # Check the status first, because some errors are not JSON.
+                        status = response.raise_for_status().json()["status"]
+                        if outcome := _outcome(tx_id, status, write.extensions["ccf"], response.extensions["ccf"]):
+                            return outcome
+                    await asyncio.sleep(POLL_INTERVAL)
+        return Outcome.UNKNOWN
 
-    async def _send(self, method: str, path: str, **more: Any) -> httpx.Response:
-        trusting = self._current()
-        trusting.under_way += 1
+    async def close_connections(self) -> None:
+        """Close the idle connections. Those in use close when their request ends."""
+        idle, self._idle = self._idle, []
+        for connection in idle:
+            await connection.aclose()
+
+    async def _follow(self) -> Service:
+        """Return the service to use. While the source offers an unconfirmed service, the client uses none."""
+        if self._must_fetch and time.monotonic() >= self._next_fetch:
+            await self._fetch()
+        if not self._fetched:
+            raise ValueError("The client has no certificate yet.")
+        current = self._service
+        if current is not None and (self._fetched == current.certificate or _key(self._fetched) in self._old_keys):
+            return current
+        offered = await self._identify(self._fetched)
+        if current is not None and offered.recovery_count < current.recovery_count:
+            self._old_keys.add(offered.key)  # The source went backwards.
+            return current
+        if current is not None and offered.key != current.key:
+            self._old_keys.add(current.key)
+        self._service = offered
+        await self.close_connections()
+        return offered
+
+    async def _fetch(self) -> None:
+        """Ask the source. If that fails, the client keeps the certificate that it has."""
         try:
-            await self._close_idle()
-            return await trusting.http.request(method, self.url + path, **more)
+            certificate = await self.source()
+            _key(certificate)  # Raises ValueError for any other content.
+            self._fetched = certificate
+        except _FAILURES as error:
+            log.warning("Cannot fetch the service certificate: %r", error)
+        self._must_fetch, self._next_fetch = False, time.monotonic() + FETCH_INTERVAL
+
+    async def _identify(self, certificate: str) -> Service:
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # It checks the host name, and trusts no public CA.
+        tls.load_verify_locations(cadata=certificate)
+        if self.user is not None:
+            tls.load_cert_chain(*self.user)
+        async with self._connect(tls) as connection:
+            network = (await connection.get("/node/network")).raise_for_status().json()
+            previous_key = None
+            if network["recovery_count"] > 0:
+                previous = (await connection.get("/node/service/previous_identity")).raise_for_status().json()
+                previous_key = _key(previous["previous_service_identity"])
+        first_seqno = _seqno(network["current_service_create_txid"])
+        return Service(certificate, tls, _key(certificate), network["recovery_count"], first_seqno, previous_key)
+
+    async def _send(self, service: Service, method: str, path: str, **options: Any) -> httpx.Response:
+        idle = self._idle
+        connection = idle.pop() if idle else self._connect(service.tls)
+        keep = False
+        try:
+            response = await connection.request(method, path, **options)
+            # After a server error, another node may do better.
+            keep = idle is self._idle and not response.is_server_error
+        except httpx.TimeoutException:
+            await self.close_connections()  # Other connections can lead to the same hung node.
+            raise
         finally:
-            trusting.under_way -= 1
+            if keep:
+                idle.append(connection)
+            else:
+                await connection.aclose()
+        if service.key in self._old_keys:
+            raise ServiceReplaced(f"The service at {self.url} was recovered during the request.")
+        response.extensions["ccf"] = service
+        return response
 
-    def _current(self) -> _Trusting:
-        """Connections that trust what the file says now."""
-        bundle = self.bundle.read_text()
-        if self._now is None or self._now.bundle != bundle:
-            if self._now is not None:
-                self._before.append(self._now)
-            # Only these services' nodes are trusted, and nobody else in the world.
-            context = ssl.create_default_context(cadata=bundle)
-            http = httpx.AsyncClient(verify=context, timeout=self.timeout, trust_env=False)
-            self._now = _Trusting(bundle, http)
-        return self._now
-
-    async def _close_idle(self) -> None:
-        """Close connections that trust an earlier content, once nothing is under way on them."""
-        idle = [one for one in self._before if one.under_way == 0]
-        self._before = [one for one in self._before if one.under_way > 0]
-        for one in idle:
-            await one.http.aclose()
+    def _connect(self, tls: ssl.SSLContext) -> httpx.AsyncClient:
+        return httpx.AsyncClient(base_url=self.url, verify=tls, timeout=self.timeout, trust_env=False)
 
 
-def _is_a_stranger(error: httpx.ConnectError) -> bool:
-    """Whether the connection failed because the peer's certificate is none that is trusted."""
-    cause: BaseException | None = error
-    while cause is not None:
-        if isinstance(cause, ssl.SSLCertVerificationError):
-            return True
-        cause = cause.__cause__ or cause.__context__
-    return False
+def _outcome(tx_id: str, status: str, writer: Service, reporter: Service) -> Outcome | None:
+    """Interpret the status that `reporter` gives for a write to `writer`. Return None if it is too early to tell."""
+    if reporter.key != writer.key:
+        # A recovered service can give the TxID of a lost write to another transaction.
+        if reporter.previous_key != writer.key:
+            return Outcome.INVALID if status == "Invalid" else Outcome.UNKNOWN
+        if _seqno(tx_id) >= reporter.first_seqno:
+            return Outcome.INVALID
+    return Outcome(status) if status in ("Committed", "Invalid") else None
+
+
+async def _download(url: httpx.URL, tls: ssl.SSLContext, headers: dict[str, str]) -> httpx.Response:
+    async with httpx.AsyncClient(verify=tls, timeout=5, trust_env=False) as connection:
+        return (await connection.get(url, headers=headers)).raise_for_status()
+
+
+def _key(certificate: str) -> bytes:
+    (parsed,) = x509.load_pem_x509_certificates(certificate.encode())  # A bundle would also trust the old service.
+    return parsed.public_key().public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)
+
+
+def _seqno(tx_id: str) -> int:
+    return int(tx_id.partition(".")[2])
+
+
+def _is_loopback(host: str) -> bool:
+    try:
+        return ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return host == "localhost"
+
+
+def _is_certificate_error(error: BaseException | None) -> bool:
+    while error is not None and not isinstance(error, ssl.SSLCertVerificationError):
+        error = error.__cause__ or error.__context__
+    return error is not None

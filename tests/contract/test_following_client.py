@@ -1,143 +1,378 @@
-"""Tests the example client in docs/examples, which follows the service identity across recoveries and file updates."""
+"""The example client follows recoveries and reports commits. Set CCF_EXECUTABLE to use real nodes."""
 
 from __future__ import annotations
 
 import asyncio
-import importlib.util
-import itertools
-import os
-import sys
-from collections.abc import AsyncIterator
+import ipaddress
+import ssl
+import time
+from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
-from types import ModuleType
-from typing import Any
 
 import httpx
 import pytest
+import yaml
+from aiohttp import web
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 
+from ccf_operator import constitution
 from ccf_operator.api.service_status import ServiceStatus
+from ccf_operator.ccf.governance import actions
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.service_identity import identity_config_map
+from contract.real_nodes import EXECUTABLE, RealSandbox
 from contract.sandbox import RunningNode, Sandbox, until
+from example_client import EXAMPLES, following
+from members import generate_member
+from sample_app import install_journal
 
-EXAMPLE = Path(__file__).resolve().parents[2] / "docs/examples/following_client.py"
-
-
-def _example() -> ModuleType:
-    spec = importlib.util.spec_from_file_location("following_client", EXAMPLE)
-    assert spec is not None
-    assert spec.loader is not None
-    module = importlib.util.module_from_spec(spec)
-    sys.modules[spec.name] = module
-    spec.loader.exec_module(module)
-    return module
+Outcome = following.Outcome
 
 
-following = _example()
+class BalancedSandbox(RealSandbox if EXECUTABLE else Sandbox):
+    def configuration(self, name, command, host, **more):
+        """Make each node's certificate valid for the balancer's address too."""
+        names = {"subject_alt_names": [f"iPAddress:{host}", "iPAddress:127.0.0.1"]}
+        return super().configuration(name, command, host, node_certificate=names, **more)
 
 
 @dataclass
-class Mount:
-    """A ConfigMap as the kubelet mounts it. Each file links through `..data`, which is replaced atomically."""
+class Balancer:
+    """Acts as a Kubernetes Service: a change of `target` affects only new connections."""
 
-    directory: Path
-    _numbers: Any = field(default_factory=itertools.count)
+    target: RunningNode
+    connections: list[asyncio.Event] = field(default_factory=list)
+    """For each connection, an event that lets responses through."""
+    held: int = 0
+    tasks: set[asyncio.Task] = field(default_factory=set)
 
-    @property
-    def bundle(self) -> Path:
-        return self.directory / "bundle.pem"
+    def hold_responses(self):
+        for flowing in self.connections:
+            flowing.clear()
 
-    def show(self, service: ServiceStatus) -> None:
-        data = identity_config_map(NetworkRef("default", "bank", "uid"), service)["data"]
-        version = f"..version-{next(self._numbers)}"
-        (self.directory / version).mkdir(parents=True)
-        for name, content in data.items():
-            (self.directory / version / name).write_text(content)
-        (self.directory / "..data_tmp").symlink_to(version)
-        os.replace(self.directory / "..data_tmp", self.directory / "..data")
-        for name in data:
-            if not (self.directory / name).is_symlink():
-                (self.directory / name).symlink_to(f"..data/{name}")
+    async def relay(self, reader, writer):
+        self.tasks.add(asyncio.current_task())
+        flowing = asyncio.Event()
+        flowing.set()
+        self.connections.append(flowing)
+        with suppress(OSError, asyncio.CancelledError):
+            node_reader, node_writer = await asyncio.open_connection(self.target.host, 8080)
+            await asyncio.gather(self._copy(reader, node_writer), self._copy(node_reader, writer, flowing))
+        writer.close()
+
+    async def _copy(self, reader, writer, flowing=None):
+        try:
+            while data := await reader.read(65536):
+                if flowing is not None and not flowing.is_set():
+                    self.held += 1
+                    await flowing.wait()
+                writer.write(data)
+        finally:
+            writer.close()
 
 
 @dataclass
-class Followed:
-    """A one-node service, its mounted identity, and a client that follows that identity."""
+class World:
+    """A service of one node behind a balancer. An old service keeps running, as an isolated node would."""
 
     sandbox: Sandbox
-    mount: Mount
-    node: RunningNode
-    certificate: str
-    client: Any
+    first: RunningNode
+    balancer: Balancer
+    published: str | Exception
+    fetches: int = 0
+    client: following.FollowingClient = field(init=False)
 
-    async def recover(self) -> RunningNode:
-        """Kill the node, and recover its service at the same address with a new certificate."""
-        self.node.node.kill()
-        recovered = await self.sandbox.recover("r0", self.certificate, ledger=self.node.ledger, host=self.node.host)
-        await self.sandbox.serving(recovered)
-        await self.sandbox.open(recovered, previous=self.certificate)
-        await self.sandbox.submit_shares(recovered)
+    async def source(self):
+        self.fetches += 1
+        if isinstance(self.published, Exception):
+            raise self.published
+        return self.published
 
-        async def is_open() -> bool:
-            return await recovered.status("/node/ready/app") == 204
+    async def recover(self, old):
+        previous, name = await old.service_certificate(), f"r{len(self.sandbox.nodes)}"
+        node = await self.sandbox.recover(name, previous, ledger=old.ledger)
+        await self.sandbox.serving(node)
+        await self.sandbox.open(node, previous=previous)
+        await self.sandbox.submit_shares(node)
+        await is_open(node)
+        return node
 
-        await until(is_open)
-        return recovered
+    async def switch_to(self, node):
+        self.balancer.target, self.published = node, await node.service_certificate()
+        await self.client.close_connections()
 
-    async def network(self) -> dict[str, Any]:
-        answer = await self.client.request("GET", "/node/network")
-        assert answer.status_code == 200
-        network: dict[str, Any] = answer.json()
-        return network
+    async def recoveries(self):
+        return (await self.client.request("GET", "/node/network")).json()["recovery_count"]
+
+    async def write(self):
+        response = await self.client.request("POST", "/app/journal", json={"key": "a", "value": "b"})
+        return response.raise_for_status()
+
+    async def until_fetched_again(self):
+        target = self.fetches + 2
+
+        async def fetched():
+            return self.fetches >= target
+
+        await until(fetched)
+
+
+async def is_open(node):
+    async def ready():
+        return await node.status("/node/ready/app") == 204
+
+    await until(ready)
 
 
 @pytest.fixture
-async def followed(sandbox: Sandbox, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Followed]:
-    monkeypatch.setattr(following, "LOOK_AGAIN", 0.02)
-    node = await sandbox.start("n0")
-    await sandbox.activate(node)
-    await sandbox.open(node)
-    certificate = await node.service_certificate()
-    mount = Mount(tmp_path / "mount")
-    mount.show(ServiceStatus(certificate=certificate))
-    client = following.FollowingClient(f"https://{node.node.address('primary')}", mount.bundle, patience=20)
-    yield Followed(sandbox, mount, node, certificate, client)
-    await client.aclose()
+async def world(tmp_path, monkeypatch):
+    monkeypatch.setattr(following, "FETCH_INTERVAL", 0.02)
+    monkeypatch.setattr(following, "POLL_INTERVAL", 0.02)
+    files = sorted(Path(constitution.__file__).with_name("default").glob("*.js"))
+    monkeypatch.setattr("contract.sandbox.CONSTITUTION", list(map(str, files)))
+    sandbox = BalancedSandbox(tmp_path, election_timeout=4)
+    try:
+        node = await sandbox.start("n0")
+        await sandbox.activate(node)
+        await sandbox.propose(node, install_journal())
+        await sandbox.open(node)
+        await is_open(node)
+        world = World(sandbox, node, Balancer(node), await node.service_certificate())
+        async with await asyncio.start_server(world.balancer.relay, "127.0.0.1", 0) as server:
+            url = f"https://127.0.0.1:{server.sockets[0].getsockname()[1]}"
+            async with following.FollowingClient(url, world.source) as world.client:
+                yield world
+            for task in world.balancer.tasks:
+                task.cancel()
+            await asyncio.gather(*world.balancer.tasks)
+    finally:
+        await sandbox.close()
 
 
-async def test_client_connects_to_the_recovered_service_after_the_bundle_changes(followed: Followed) -> None:
-    assert (await followed.network())["recovery_count"] == 0
-    recovered = await followed.recover()
-    asked = asyncio.create_task(followed.network())
-    done, _ = await asyncio.wait({asked}, timeout=0.3)
-    assert not done, "a service that the file does not know must not be believed"
-    new = await recovered.service_certificate()
-    followed.mount.show(ServiceStatus(certificate=new, previous_certificate=followed.certificate, recovery_count=1))
-    network = await asyncio.wait_for(asked, 10)
-    assert (network["recovery_count"], network["service_certificate"]) == (1, new)
+async def test_healthy_service_needs_one_fetch_and_keeps_its_connection(world):
+    await asyncio.gather(*(world.recoveries() for _ in range(5)))
+    opened = len(world.balancer.connections)
+    assert await world.client.wait_for_commit(await world.write()) is Outcome.COMMITTED
+    assert (world.fetches, len(world.balancer.connections)) == (1, opened)
 
 
-async def test_client_fails_after_its_timeout_if_the_service_stays_untrusted(followed: Followed) -> None:
-    await followed.recover()
-    followed.client.patience = 0.1
-    with pytest.raises(httpx.ConnectError, match="CERTIFICATE_VERIFY_FAILED"):
-        await followed.network()
+async def test_requests_wait_until_the_source_has_the_recovered_service(world):
+    await world.recoveries()
+    world.balancer.target = recovered = await world.recover(world.first)
+    await world.client.close_connections()
+    requests = [asyncio.create_task(world.recoveries()) for _ in range(5)]
+    await world.until_fetched_again()
+    assert not any(each.done() for each in requests)
+    world.published = await recovered.service_certificate()
+    assert await asyncio.gather(*requests) == [1] * 5
 
 
-async def test_requests_in_progress_succeed_while_the_bundle_changes(followed: Followed) -> None:
-    other = ServiceStatus(certificate=followed.certificate, previous_certificate=followed.certificate)
-    asked = []
-    for number in range(20):
-        asked.append(asyncio.create_task(followed.network()))
-        await asyncio.sleep(0)
-        followed.mount.show(other if number % 2 else ServiceStatus(certificate=followed.certificate))
-    assert [one["recovery_count"] for one in await asyncio.gather(*asked)] == [0] * 20
-    await followed.network()
-    assert followed.client._before == [], "connections of earlier files are closed once they are idle"
+async def test_response_of_the_old_service_is_discarded_after_the_new_one_has_answered(world):
+    await world.recoveries()
+    recovered = await world.recover(world.first)
+    world.client.timeout = 60
+    world.balancer.hold_responses()
+    slow = asyncio.create_task(world.recoveries())
+
+    async def is_held():
+        return world.balancer.held > 0
+
+    await until(is_held)
+    await world.switch_to(recovered)
+    assert await world.recoveries() == 1
+    for flowing in world.balancer.connections:
+        flowing.set()
+    with pytest.raises(following.ServiceReplaced):
+        await slow
+    assert await asyncio.gather(world.recoveries(), world.recoveries()) == [1, 1]
 
 
-async def test_client_does_not_wait_for_a_new_bundle_when_the_node_is_down(followed: Followed) -> None:
-    followed.node.node.kill()
+@pytest.mark.parametrize("knew_old_service", [True, False])
+async def test_client_does_not_return_to_the_old_service_when_the_source_goes_backwards(world, knew_old_service):
+    if knew_old_service:
+        await world.recoveries()
+    recovered = await world.recover(world.first)
+    await world.switch_to(recovered)
+    assert await world.recoveries() == 1
+    await world.switch_to(world.first)
+    request = asyncio.create_task(world.recoveries())
+    await world.until_fetched_again()
+    world.balancer.target = recovered
+    assert await request == 1
+
+
+async def test_client_does_not_return_to_another_recovery_of_the_same_ledger(world):
+    abandoned, successor = await world.recover(world.first), await world.recover(world.first)
+    for node in (abandoned, successor):
+        await world.switch_to(node)
+        await world.recoveries()
+    await world.switch_to(abandoned)
+    world.client.patience = 0.5
+    with pytest.raises(following.NotSent):
+        await world.recoveries()
+
+
+async def test_renewed_certificate_belongs_to_the_same_service(world):
+    write, original = await world.write(), world.published
+    renewal = actions.set_service_certificate_validity(actions.certificate_time(time.time() - 3600), 20)
+    await world.sandbox.propose(world.first, renewal)
+    world.published = await world.first.service_certificate()
+    assert world.published != original
+    world.client._must_fetch, world.client._next_fetch = True, 0  # as after the expiry of the original
+    assert await world.client.wait_for_commit(write) is Outcome.COMMITTED
+    assert (await world.write()).extensions["ccf"].certificate == world.published
+
+
+@pytest.mark.parametrize("fault", ["down", "not a certificate", "bundle"])
+async def test_faulty_source_neither_stops_the_client_nor_widens_its_trust(world, fault, caplog):
+    await world.recoveries()
+    world.balancer.target = recovered = await world.recover(world.first)
+    await world.client.close_connections()
+    bundle = await recovered.service_certificate() + world.published
+    world.published = {"down": httpx.ConnectError("refused"), "not a certificate": "<html>", "bundle": bundle}[fault]
+    request = asyncio.create_task(world.recoveries())
+    await world.until_fetched_again()
+    world.balancer.target = world.first
+    assert await request == 0
+    assert "Cannot fetch the service certificate" in caplog.text
+
+
+async def test_timeout_drops_every_kept_connection_and_does_not_repeat_the_write(world):
+    world.client.timeout = 2
+    await world.recoveries()
+    await asyncio.gather(*(world.recoveries() for _ in range(3)))
+    opened = len(world.balancer.connections)
+    world.balancer.hold_responses()
+    with pytest.raises(httpx.ReadTimeout):
+        await world.write()
+    assert len(world.balancer.connections) == opened
+    await world.recoveries()
+
+
+async def test_connection_failure_is_reported_without_a_fetch(world):
+    await world.recoveries()
+    await world.client.close_connections()
+    world.first.node.kill()
     with pytest.raises(httpx.ConnectError):
-        await asyncio.wait_for(followed.network(), 5)
+        await world.write()
+    assert world.fetches == 1
+
+
+async def test_recovered_service_tells_kept_writes_from_lost_ones(world):
+    kept = await world.write()
+    assert await world.client.wait_for_commit(kept) is Outcome.COMMITTED
+    recovered = await world.recover(world.first)
+    lost = await world.write()
+    await world.switch_to(recovered)
+    assert await world.client.wait_for_commit(kept) is Outcome.COMMITTED
+    assert await world.client.wait_for_commit(lost) is Outcome.INVALID
+
+
+async def test_reused_tx_id_is_not_reported_as_committed(world):
+    abandoned, successor = await world.recover(world.first), await world.recover(world.first)
+    await world.switch_to(abandoned)
+    lost = await world.write()
+    await world.switch_to(successor)
+    for _ in range(5):
+        assert await world.client.wait_for_commit(await world.write()) is Outcome.COMMITTED
+    reused = await successor.get(f"/node/tx?transaction_id={lost.headers['x-ms-ccf-transaction-id']}")
+    assert reused["status"] == "Committed"
+    assert await world.client.wait_for_commit(lost) is Outcome.UNKNOWN
+
+
+async def test_outcome_is_unknown_while_the_service_is_down(world):
+    write = await world.write()
+    world.first.node.kill()
+    assert await world.client.wait_for_commit(write, within=0.3) is Outcome.UNKNOWN
+
+
+async def test_user_is_authenticated_and_a_refusal_has_no_outcome(world, tmp_path):
+    user, files = generate_member("carol"), (tmp_path / "carol.pem", tmp_path / "carol.key")
+    files[0].write_text(user.certificate_pem)
+    files[1].write_text(user.key_pem)
+    set_user = {"name": "set_user", "args": {"cert": user.certificate_pem}}
+    await world.sandbox.propose(world.first, install_journal(authenticated=True), set_user)
+    entry = {"key": "a", "value": "b"}
+    with pytest.raises(ValueError, match="status 401"):
+        await world.client.wait_for_commit(await world.client.request("POST", "/app/journal", json=entry))
+    async with following.FollowingClient(world.client.url, world.source, user=files) as client:
+        assert (await client.request("POST", "/app/journal", json=entry)).status_code == 200
+
+
+@pytest.mark.parametrize(
+    ("tx_id", "status", "previous", "expected"),
+    [
+        pytest.param("4.99", "Committed", b"old", Outcome.COMMITTED, id="recovered write"),
+        pytest.param("4.99", "Invalid", b"old", Outcome.INVALID, id="write of a lost view"),
+        pytest.param("4.99", "Unknown", b"old", None, id="lagging node"),
+        pytest.param("4.100", "Committed", b"old", Outcome.INVALID, id="TxID that the successor reused"),
+        pytest.param("9.200", "Unknown", b"old", Outcome.INVALID, id="lost write in a future view"),
+        pytest.param("4.99", "Committed", b"missed", Outcome.UNKNOWN, id="a missed service may have reused it"),
+        pytest.param("4.99", "Invalid", b"missed", Outcome.INVALID, id="absent after two recoveries"),
+    ],
+)
+def test_status_from_a_later_service(tx_id, status, previous, expected):
+    writer = following.Service("", None, b"old", 0, 1, None)
+    reporter = following.Service("", None, b"new", 1, 100, previous)
+    assert following._outcome(tx_id, status, writer, reporter) is expected
+
+
+@pytest.mark.parametrize("url", ["http://agent.example/x", "http://127.0.0.1.example/x", "http://192.0.2.1/x", "x"])
+def test_plain_http_to_another_host_is_refused(url):
+    with pytest.raises(ValueError, match="Use HTTPS or a loopback address"):
+        following.from_agent(url)
+
+
+@pytest.mark.parametrize("url", ["http://localhost:1/x", "http://127.0.0.1/x", "http://[::1]/x", "https://a.example/x"])
+def test_loopback_and_https_are_accepted(url):
+    assert callable(following.from_agent(url))
+
+
+def loopback_tls(ca_file):
+    """Return a server's TLS context for 127.0.0.1, and write its self-signed certificate to `ca_file`."""
+    keys = generate_member("server")
+    key = load_pem_private_key(keys.key_pem.encode(), None)
+    model = x509.load_pem_x509_certificate(keys.certificate_pem.encode())
+    validity = (model.not_valid_before_utc, model.not_valid_after_utc)
+    builder = x509.CertificateBuilder(model.subject, model.subject, key.public_key(), 1, *validity)
+    names = x509.SubjectAlternativeName([x509.IPAddress(ipaddress.ip_address("127.0.0.1"))])
+    certificate = builder.add_extension(names, critical=False).sign(key, hashes.SHA384())
+    ca_file.write_bytes(certificate.public_bytes(Encoding.PEM))
+    ca_file.with_suffix(".key").write_text(keys.key_pem)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(ca_file, ca_file.with_suffix(".key"))
+    return context
+
+
+async def test_config_map_is_read_with_the_example_role_and_the_current_token(tmp_path, monkeypatch):
+    _, role, _ = yaml.safe_load_all((EXAMPLES / "certificate-reader.yaml").read_text())
+    [rule] = role["rules"]
+    current, previous = (generate_member(name).certificate_pem for name in ("current", "previous"))
+    service = ServiceStatus(certificate=current, previous_certificate=previous)
+    config_map = identity_config_map(NetworkRef("bank", "shop", "uid"), service)
+    assert (rule["resourceNames"], rule["verbs"]) == ([config_map["metadata"]["name"]], ["get"])
+
+    async def get(request):
+        return web.json_response(config_map, status=200 if request.headers["Authorization"] == "Bearer new" else 401)
+
+    application = web.Application()
+    application.router.add_get(f"/api/v1/namespaces/shop/{rule['resources'][0]}/{rule['resourceNames'][0]}", get)
+    runner = web.AppRunner(application)
+    await runner.setup()
+    try:
+        await web.TCPSite(runner, "127.0.0.1", 0, ssl_context=loopback_tls(tmp_path / "ca.crt")).start()
+        (tmp_path / "namespace").write_text("shop")
+        (tmp_path / "token").write_text("expired")
+        monkeypatch.setattr(following, "SERVICE_ACCOUNT", tmp_path)
+        monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "127.0.0.1")
+        monkeypatch.setenv("KUBERNETES_SERVICE_PORT", str(runner.addresses[0][1]))
+        fetch = following.from_config_map("bank")
+        with pytest.raises(httpx.HTTPStatusError, match="401"):
+            await fetch()
+        (tmp_path / "token").write_text("new\n")
+        assert await fetch() == current
+    finally:
+        await runner.cleanup()

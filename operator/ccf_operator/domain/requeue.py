@@ -13,6 +13,7 @@ from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.backfill import receiving_pod
 from ccf_operator.domain.observation import Observation
+from ccf_operator.domain.quorum.traffic import seconds_until_hung
 
 PATIENT, STEADY, WAITING, BUSY, EAGER = 30.0, 5.0, 2.0, 0.5, 0.1
 """The delays between reconciles, in seconds.
@@ -35,6 +36,11 @@ ELECTION = timedelta(seconds=15)
 
 def requeue_after(context: ReadOnlyContext) -> float:
     """Return the number of seconds until the next reconcile."""
+    delay, until_hung = _regular_delay(context), seconds_until_hung(context)
+    return delay if until_hung is None else min(delay, max(EAGER, until_hung))
+
+
+def _regular_delay(context: ReadOnlyContext) -> float:
     status = context.status
     if any(_may_be_ready_soon(context, record) for record in status.live_nodes()):
         return EAGER

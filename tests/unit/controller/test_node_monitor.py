@@ -182,6 +182,16 @@ async def test_node_with_an_unexpected_key_receives_no_request(tmp_path: Path) -
     assert served.received == b""
 
 
+async def test_connection_is_opened_before_the_first_poll_is_due(tmp_path: Path) -> None:
+    """Otherwise, a node that hangs in the first pause is detected only after that pause and the connection timeout."""
+    polled = asyncio.Future[bool]()
+    async with serve(tmp_path, Node().answer) as served:
+        watch = replace(monitor(served, lambda: None), interval=(3600, 3600), polled=polled.set_result)
+        expected = steady_network(replace(served, node_id="ab" * 32))
+        async with asyncio.timeout(10), watch.watching(expected, lambda: False):
+            assert await polled is False
+
+
 async def test_possible_watch_gap_requests_a_reconcile(tmp_path: Path) -> None:
     node, changed = Node(), asyncio.Event()
     async with serve(tmp_path, node.answer) as served:

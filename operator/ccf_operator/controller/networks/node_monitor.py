@@ -40,7 +40,8 @@ not idle, which is reconciled every 5 s.
 """
 CONNECT_SECONDS, ANSWER_SECONDS = 5.0, 1.0
 """Timeouts for connecting and for the responses. After a timeout, a reconcile polls the node with the full timeout.
-Connecting gets more time, because an operator that has just started may be opening a thousand connections."""
+Connecting gets more time, because an operator that has just started may be opening a thousand connections. It begins
+when the network becomes idle, so it also detects a hung node within 5 s."""
 MARK_AGE = timedelta(seconds=60)
 """The maximum age of the high-water mark in the status while the service commits transactions."""
 POLLS_PER_STALL_CHECK = 4
@@ -98,7 +99,10 @@ class NodeMonitor:
                 cleanup.callback(node.connection.close)
             polls = itertools.count(1)
             while not missed() and not self.is_mark_old(network):
-                await asyncio.sleep(self._pause())
+                # Connecting overlaps the first pause. Otherwise, its timeout would delay the detection of a hang.
+                connecting = (self._connects(node) for node in nodes if node.tx_id is None)
+                if not all(await asyncio.gather(asyncio.sleep(self._pause(), True), *connecting)):
+                    return False
                 self.poll_sidecars()
                 if not all(await asyncio.gather(*(self._is_unchanged(node, network) for node in nodes))):
                     return False
@@ -131,11 +135,18 @@ class NodeMonitor:
         is_scrub_due = network.scrub_at is not None and committed.tx_id.seqno >= network.scrub_at
         return self.clock() - mark.seen_at > (MARK_INTERVAL if is_scrub_due else MARK_AGE)
 
+    async def _connects(self, node: _MonitoredNode) -> bool:
+        """Connect to a node, and return whether that succeeded."""
+        try:
+            await node.connect()
+        except _UNUSABLE:
+            self.polled(False)
+            return False
+        return True
+
     async def _is_unchanged(self, node: _MonitoredNode, network: SteadyNetwork) -> bool:
         """Return whether a node reports the same state as in the last reconcile. New commits are not a change."""
         try:
-            if node.tx_id is None:
-                await node.connect()
             async with asyncio.timeout(ANSWER_SECONDS):
                 tx_id = response_parsing.parse_commit(await node.ask("/node/commit"))
                 node.has_advanced, node.tx_id = tx_id != node.tx_id, tx_id

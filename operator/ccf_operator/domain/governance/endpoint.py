@@ -22,6 +22,7 @@ from ccf_operator.domain.nodes.records import current_configuration, voting_node
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.quorum.node_verdict import has_failed, is_working
 from ccf_operator.domain.quorum.service import ServiceView, view_recorded_service
+from ccf_operator.domain.quorum.traffic import seems_hung
 from ccf_operator.domain.recovery.recovered_network import recovering_view
 from ccf_operator.model import labels
 
@@ -91,6 +92,8 @@ def _can_serve(context: ReadOnlyContext, view: ServiceView, record: NodeRecord, 
     address during an election, an operator restart and the decryption of the ledger.
     """
     if record.ended is not None or record.stop is not None or pod.deleting or has_failed(record, context.now):
+        return False
+    if seems_hung(context, view, record, is_selected=_has_label(pod)):
         return False
     has_caught_up = record.joined_at is not None or record.name == view.primary
     if has_caught_up and is_working(view, record, context.now):

@@ -7,7 +7,7 @@ which means that it removes the pod's finalizer, only after it has recorded the 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping
 from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import Attempt
@@ -291,11 +291,11 @@ def _is_forgotten(context: ReadOnlyContext, name: str) -> bool:
     return knows and number is not None and number < context.status.counters.next_node
 
 
-def label_changes(context: ReadOnlyContext) -> Iterator[LabelPod]:
+def label_changes(context: ReadOnlyContext, with_clients: Container[str]) -> Iterator[LabelPod]:
     """Yield the effects that correct the labels on the pods of live nodes.
 
     Services and PodDisruptionBudgets select pods by these labels. Identifying labels that someone removed are restored
-    too.
+    too. `with_clients` names the nodes that the client Service should select.
     """
     voters = voting_node_ids(context.status)
     winner = context.status.attempt.winner if context.status.attempt else None
@@ -305,7 +305,7 @@ def label_changes(context: ReadOnlyContext) -> Iterator[LabelPod]:
             continue
         wanted: dict[str, str | None] = {
             **_permanent_labels(context.observation, record, pod),
-            labels.TRAFFIC: "true" if record.serves_complete_ledger and record.stop is None else None,
+            labels.TRAFFIC: "true" if record.name in with_clients else None,
             labels.BACKFILL: "true" if record.backfill is not None else None,
         }
         # This label is never removed. See `quorum.disruption_budgets`.

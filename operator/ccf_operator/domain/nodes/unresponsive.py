@@ -33,7 +33,7 @@ def updated_silence(context: ReadOnlyContext, record: NodeRecord) -> Silence | N
     answers = context.observation.answers.get(record.name)
     if pod is None or pod.ip is None or pod.deleting or not pod.ccf.running or record.ended is not None:
         return None
-    if answers is None or not _gave_no_response(answers):
+    if answers is None or not gave_no_response(answers):
         return None
     before = record.silence
     since = context.now if record.node_id is not None else pod.ccf.started_at or context.now
@@ -52,7 +52,7 @@ def updated_silence(context: ReadOnlyContext, record: NodeRecord) -> Silence | N
     )
 
 
-def _gave_no_response(answers: NodeAnswers) -> bool:
+def gave_no_response(answers: NodeAnswers) -> bool:
     """Return whether nothing responded at the node's address.
 
     A response with the wrong identity is still a response.

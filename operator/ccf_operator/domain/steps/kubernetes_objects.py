@@ -43,6 +43,7 @@ from ccf_operator.domain.protection.write_check import write_checker_changes
 from ccf_operator.domain.quorum.disruption_budgets import budget_changes
 from ccf_operator.domain.quorum.primary_endpoint import primary_label_changes
 from ccf_operator.domain.quorum.service import ServiceView, is_overlap_over, previous_certificate
+from ccf_operator.domain.quorum.traffic import nodes_for_clients
 from ccf_operator.domain.recovery.comparison import comparer_changes
 from ccf_operator.domain.restore.from_backup import restore_changes
 from ccf_operator.domain.rollout.autoscaler import autoscaler_changes
@@ -105,9 +106,8 @@ def ensure_other_objects(draft: Draft) -> None:
         draft.add(*claim_changes(draft), *expansion_changes(draft))
         if draft.status.needs_services and not draft.observation.namespace_terminating:
             draft.add(*_shared_objects(draft))
-    draft.add(
-        *label_changes(draft), *releases_of_adopted_pods(draft), *annotation_changes(draft), *memory_changes(draft)
-    )
+    draft.add(*label_changes(draft, nodes_for_clients(draft)))
+    draft.add(*releases_of_adopted_pods(draft), *annotation_changes(draft), *memory_changes(draft))
     draft.add(*autoscaler_changes(draft), *unused_policy_copies(draft))
 
 

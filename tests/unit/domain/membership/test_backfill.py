@@ -20,6 +20,7 @@ from ccf_operator.domain.nodes.records import label_changes, pod_changes
 from ccf_operator.domain.observation import ContainerView, PodView, ReadProgress
 from ccf_operator.domain.obstacles.sources import find_obstacles
 from ccf_operator.domain.presentation.volume_summary import advise_on_backfills, describe_backfills
+from ccf_operator.domain.quorum.traffic import nodes_for_clients
 from ccf_operator.domain.recovery.data_loss.assessment import tolerated_volume_losses
 from ccf_operator.domain.status_repair.rebuild_status import records_from_pods
 from ccf_operator.domain.steps.joiners import plan_joiners
@@ -216,7 +217,8 @@ def test_third_backfill_failure_suggests_deleting_the_node_pod(wording) -> None:
 
 def test_unfinished_backfill_is_restored_from_pod_labels_when_the_status_is_rebuilt() -> None:
     def rebuilt(node: NodeRecord) -> Backfill | None:
-        [change] = (one for one in label_changes(context_with(node)) if one.pod == "j")
+        of = context_with(node)
+        [change] = (one for one in label_changes(of, nodes_for_clients(of)) if one.pod == "j")
         shown = pod("j", generation=0, labels={key: value for key, value in change.labels if value is not None})
         return records_from_pods([shown], UID)[0].backfill
 
@@ -299,7 +301,8 @@ def test_sender_without_a_node_is_deleted_if_it_is_unready_or_blocks_its_volume(
 
 
 def gets_clients(node: NodeRecord) -> bool:
-    changes: list[LabelPod] = [one for one in label_changes(context_with(node)) if one.pod == "j"]
+    of = context_with(node)
+    changes: list[LabelPod] = [one for one in label_changes(of, nodes_for_clients(of)) if one.pod == "j"]
     return (labels.TRAFFIC, "true") in changes[0].labels
 
 

@@ -22,6 +22,7 @@ from ccf_operator.domain.effects import (
 )
 from ccf_operator.domain.nodes.records import joiners_without_spec, label_changes, needed_records, pod_changes
 from ccf_operator.domain.observation import ContainerView, MachineView, PodView
+from ccf_operator.domain.quorum.traffic import nodes_for_clients
 from ccf_operator.domain.spec_digests import pod_spec_digest
 from ccf_operator.domain.steps.records import update_records
 from ccf_operator.model import labels
@@ -409,7 +410,7 @@ def test_config_map_deleted_before_it_is_mounted_is_recreated(fields: dict[str, 
 
 
 def changed_labels(ctx: Draft) -> dict[str, dict[str, str | None]]:
-    return {e.pod: dict(e.labels) for e in label_changes(ctx)}
+    return {e.pod: dict(e.labels) for e in label_changes(ctx, nodes_for_clients(ctx))}
 
 
 def test_trusted_and_traffic_labels_are_set_only_when_missing() -> None:

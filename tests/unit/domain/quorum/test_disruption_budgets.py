@@ -115,7 +115,7 @@ def test_no_node_is_evicted_while_the_configuration_changes(committed: str, pend
     of = context(status(*map(record, nodes), configuration=configuration(*committed, pending=[pending])))
 
     assert ApplyTrustedBudget(len(nodes)) in budget_changes(of, 1)
-    assert [one.pod for one in label_changes(of) if (labels.TRUSTED, "true") in one.labels] == nodes
+    assert [one.pod for one in label_changes(of, ()) if (labels.TRUSTED, "true") in one.labels] == nodes
 
 
 @pytest.mark.parametrize("response", [NodeAnswers(), answers("c", configs=[config(*"abc")])], ids=["silent", "cut off"])

@@ -16,6 +16,7 @@ from rich.text import Text
 
 from ccf_operator.api.archive import CCFArchiveStatus
 from ccf_operator.api.backup import CCFBackupStatus
+from ccf_operator.api.node_status import Ended
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import Actor
 from ccf_operator.api.restore_status import RestoreDrillStatus
@@ -26,7 +27,7 @@ from ccf_operator.cli.cluster.network import Network, load
 from ccf_operator.cli.cluster.tolerant_reading import read_status
 from ccf_operator.cli.connections.cluster_access import open_session
 from ccf_operator.cli.display.formatting import shorten
-from ccf_operator.cli.drill import verdicts
+from ccf_operator.cli.drill import stop_hook, verdicts
 from ccf_operator.cli.drill.consortium import Consortium
 from ccf_operator.cli.drill.dry_runs import is_smaller
 from ccf_operator.cli.drill.guards import check_cluster
@@ -61,6 +62,11 @@ class Exercises:
     out: Console
     larger_sizes: list[str] = field(default_factory=list)
     """The volume sizes that remain to be tried."""
+    untested: list[str] = field(default_factory=list)
+    """Receives what a step could not test."""
+    _endings: dict[str, Ended] = field(default_factory=dict)
+    """How each node terminated. The status keeps that only until the node is removed."""
+    _has_judged_hook: bool = False
     _tokens: set[str] = field(default_factory=set)
     _next_look: float = 0.0
 
@@ -118,8 +124,13 @@ class Exercises:
         """Delete the pods of some nodes, and leave it to the operator to notice."""
         before = await self._serve()
         nodes = _serving(before)[:count]
+        # Only the first loss tests the hook. Later ones can include a former candidate, which has none.
+        tests_hook = self.spec.get("ignoreFirstSigterm") and not self._has_judged_hook
+        pods = [await self._kubectl.get("pod", node) for node in nodes] if tests_hook else []
         await self._kubectl.run("delete", "pods", *nodes, "--wait=false")
         after = await self._serve(without=nodes)
+        if tests_hook:
+            self._judge_hook(pods, nodes)
         approvals = [past.approval for past in after.status.history if past not in before.status.history]
         losses = [loss for found in approvals if found and not found.standing for loss in found.possible_loss]
         remark = f" A real recovery would wait for an approval: {losses[0]}" if losses else ""
@@ -161,6 +172,11 @@ class Exercises:
         await self.inventory.create(self.network())
         return await self._retry(result)
 
+    def _judge_hook(self, pods: list[Object | None], nodes: list[str]) -> None:
+        self._has_judged_hook = True
+        if untested := stop_hook.judge_stops(pods, [self._endings.get(node) for node in nodes]):
+            self.untested.append(untested)
+
     async def _fit_snapshots(self) -> None:
         """A driver can round a small volume up, and then restores its snapshot only to a volume of that size."""
         for snapshot in await self.inventory.snapshots():
@@ -179,6 +195,7 @@ class Exercises:
         async def advance() -> Network:
             network = await load(self._kubectl, self.inventory.name)
             status, action = network.status, network.status.required_action
+            self._endings |= {record.name: record.ended for record in status.nodes if record.ended is not None}
             if self.larger_sizes and verdicts.is_first_volume_refused(status):
                 raise _VolumeRefused
             if action is not None and action.actor is Actor.MEMBERS:

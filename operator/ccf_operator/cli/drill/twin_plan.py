@@ -34,6 +34,7 @@ def plan_twin(plan: Plan, original: Original, prefix: str | None, sizes: Sequenc
 def _add_failures(plan: Plan) -> None:
     [twin] = plan.networks
     nodes = twin.spec["nodes"]
+    twin.untested = plan.untested
     plan.steps.append(Step("open", "Create and open an empty twin", twin.open_smallest))
     plan.steps.append(Step("replace", "Replace a node", twin.replace_node))
     if majority(nodes) < nodes:

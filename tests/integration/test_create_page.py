@@ -21,4 +21,5 @@ def test_documented_commands_apply_a_network_whose_references_resolve(personal_e
     spec = CCFNetworkSpec.model_validate(network["spec"])
     references = resolve(spec, {one["metadata"]["name"]: one["data"] for one in config_maps})
     assert references.problems == ()
+    assert spec.recovery.standing_approval.all_volumes_verified
     assert references.members[0].certificate == (tmp_path / "alice_cert.pem").read_text()

@@ -30,7 +30,9 @@ EXAMPLES: dict[str, dict[str, str]] = {
         "Show the options and examples of a command": "recovery approve --help",
     },
     "init": {
-        "Generate keys for three members": f"init bank {_IMAGE} --member alice --member bob --member carol",
+        "Write a production network, and generate keys for three members": (
+            f"init bank --unattended {_IMAGE} --member alice --member bob --member carol"
+        ),
         "Use a member's own keys": f"init bank {_IMAGE} --member alice=alice_cert.pem,alice_enc_pubk.pem",
     },
     "create": {"Create a network in the namespace dev": f"create bank -n dev --dev {_IMAGE}"},

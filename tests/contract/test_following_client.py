@@ -6,7 +6,6 @@ import asyncio
 import ipaddress
 import ssl
 import time
-from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -23,6 +22,7 @@ from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.ccf.governance import actions
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.service_identity import identity_config_map
+from contract.proxies import serve
 from contract.real_nodes import EXECUTABLE, RealSandbox
 from contract.sandbox import RunningNode, Sandbox, until
 from example_client import EXAMPLES, following
@@ -47,21 +47,17 @@ class Balancer:
     connections: list[asyncio.Event] = field(default_factory=list)
     """For each connection, an event that lets responses through."""
     held: int = 0
-    tasks: set[asyncio.Task] = field(default_factory=set)
 
     def hold_responses(self):
         for flowing in self.connections:
             flowing.clear()
 
     async def relay(self, reader, writer):
-        self.tasks.add(asyncio.current_task())
         flowing = asyncio.Event()
         flowing.set()
         self.connections.append(flowing)
-        with suppress(OSError, asyncio.CancelledError):
-            node_reader, node_writer = await asyncio.open_connection(self.target.host, 8080)
-            await asyncio.gather(self._copy(reader, node_writer), self._copy(node_reader, writer, flowing))
-        writer.close()
+        node_reader, node_writer = await asyncio.open_connection(self.target.host, 8080)
+        await asyncio.gather(self._copy(reader, node_writer), self._copy(node_reader, writer, flowing))
 
     async def _copy(self, reader, writer, flowing=None):
         try:
@@ -141,13 +137,8 @@ async def world(tmp_path, monkeypatch):
         await sandbox.open(node)
         await is_open(node)
         world = World(sandbox, node, Balancer(node), await node.service_certificate())
-        async with await asyncio.start_server(world.balancer.relay, "127.0.0.1", 0) as server:
-            url = f"https://127.0.0.1:{server.sockets[0].getsockname()[1]}"
-            async with following.FollowingClient(url, world.source) as world.client:
-                yield world
-            for task in world.balancer.tasks:
-                task.cancel()
-            await asyncio.gather(*world.balancer.tasks)
+        async with serve(world.balancer.relay) as url, following.FollowingClient(url, world.source) as world.client:
+            yield world
     finally:
         await sandbox.close()
 
@@ -345,6 +336,17 @@ def loopback_tls(ca_file):
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(ca_file, ca_file.with_suffix(".key"))
     return context
+
+
+async def test_agent_behind_a_proxy_is_read_only_if_the_proxy_is_trusted(tmp_path):
+    async def proxy(reader, writer):
+        await reader.readuntil(b"\r\n\r\n")
+        writer.write(b"HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\npem")
+
+    async with serve(proxy, loopback_tls(tmp_path / "ca.crt")) as url:
+        assert await following.from_agent(f"{url}/service_cert.pem", tmp_path / "ca.crt")() == "pem"
+        with pytest.raises(httpx.ConnectError, match="CERTIFICATE_VERIFY_FAILED"):
+            await following.from_agent(f"{url}/service_cert.pem")()
 
 
 async def test_config_map_is_read_with_the_example_role_and_the_current_token(tmp_path, monkeypatch):

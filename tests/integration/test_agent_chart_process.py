@@ -79,6 +79,8 @@ def test_the_probes_pass_and_the_alerts_have_metrics_without_a_service(
         agent.wait_for("the first poll", lambda status: status["ready"])
         for probe in ("startupProbe", "livenessProbe", "readinessProbe"):
             assert agent.get(agent.container[probe]["httpGet"]["path"]).status_code == 200
+        # Without a service, an Observe agent has verified nothing. An agent with keys never serves a certificate.
+        assert agent.get("/service_cert.pem").status_code == (404 if values else 503)
         families = text_string_to_metric_families(agent.get("/metrics").text)
         exported = {sample.name: sample.labels for family in families for sample in family.samples}
 

@@ -115,7 +115,7 @@ class Agent:
     def _apply_requests(self) -> None:
         for request in self._directory.pending_requests():
             self._saved, self._memory = None, Memory()
-            self.report = replace(self.report, refusal=None)
+            self.report = replace(self.report, refusal=None, judgement=None)
             stored, service = member_requests.apply(self._directory, request, Stored(self._state, self._member))
             self._state = stored.state
             if service is not None:

@@ -1,4 +1,4 @@
-"""Serves the agent's health, status and metrics over HTTP.
+"""Serves the agent's health, status, metrics and verified service certificate over HTTP.
 
 The server runs in its own thread and reads only the latest `Report`, so it responds while the loop waits for a disk.
 """
@@ -21,10 +21,17 @@ from prometheus_client.metrics_core import CounterMetricFamily, GaugeMetricFamil
 
 from ccf_operator import __version__
 from ccf_operator.agent.report import Problem, Report
+from ccf_operator.agent.served_certificate import Withheld, served_identity
 from ccf_operator.agent.signing import SIGNED_TYPES
 from ccf_operator.member.findings import CheckName
 
 _PREFIX = "ccf_member_agent_"
+_EXPLANATIONS = {
+    Withheld.ACT_MODE: "Only an agent in Observe mode serves the certificate. Never expose an agent that holds keys.",
+    Withheld.NOT_VERIFIED: "The agent has not verified an open service since it started or applied a request.",
+    Withheld.REFUSED: "The agent refuses the service that it follows. See /status.",
+    Withheld.NOT_STORED: "The agent cannot store its record of the service. See /status.",
+}
 
 
 @dataclass(frozen=True)
@@ -92,7 +99,17 @@ def respond(path: str, report: Report) -> tuple[HTTPStatus, str, bytes]:
             return HTTPStatus.OK, "application/json", json.dumps(report.document(), indent=2).encode() + b"\n"
         case "/metrics":
             return HTTPStatus.OK, CONTENT_TYPE_PLAIN_0_0_4, generate_latest(_Metrics(report))
-    return HTTPStatus.NOT_FOUND, "text/plain", b"Use /healthz, /readyz, /status or /metrics.\n"
+        case "/service_cert.pem":
+            return _certificate_response(report)
+    return HTTPStatus.NOT_FOUND, "text/plain", b"Use /healthz, /readyz, /status, /metrics or /service_cert.pem.\n"
+
+
+def _certificate_response(report: Report) -> tuple[HTTPStatus, str, bytes]:
+    served = served_identity(report.mode, report.judgement, report.witnessed)
+    if isinstance(served, Withheld):
+        status = HTTPStatus.NOT_FOUND if served is Withheld.ACT_MODE else HTTPStatus.SERVICE_UNAVAILABLE
+        return status, "text/plain", f"{served}: {_EXPLANATIONS[served]}\n".encode()
+    return HTTPStatus.OK, "application/x-pem-file", served.certificate.encode()
 
 
 @contextmanager
@@ -111,6 +128,7 @@ def serve(host: str, port: int, latest: Callable[[], Report]) -> Iterator[str]:
             self.send_response(status)
             self.send_header("Content-Type", content_type)
             self.send_header("Content-Length", str(len(body)))
+            self.send_header("Cache-Control", "no-store")  # a proxy must not keep a certificate after a recovery
             self.end_headers()
             self.wfile.write(body)
 

@@ -1,4 +1,4 @@
-"""What the agent shows about itself at `/status` and `/metrics`."""
+"""What the agent shows about itself at its endpoints."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from typing import Any
 from ccf_operator.agent.audit_entries import describe_witnessed
 from ccf_operator.agent.decide import Decision
 from ccf_operator.agent.observation import Observation
+from ccf_operator.agent.served_certificate import Judgement, judge
 from ccf_operator.agent.settings import Mode
 from ccf_operator.ccf.governance.messages import MessageType
 from ccf_operator.member.findings import CheckName
@@ -52,10 +53,12 @@ class Report:
     """The last refusal, until a poll shows that its cause is gone."""
     refused_at: float = 0.0
     """The time of that refusal on the monotonic clock."""
+    judgement: Judgement | None = None
 
     def after(self, decision: Decision, observation: Observation) -> Report:
         """Return the report after a poll."""
-        report = replace(self, decision=decision, error=observation.detail)
+        judgement = judge(self.judgement, decision, observation)
+        report = replace(self, decision=decision, error=observation.detail, judgement=judgement)
         if decision.needs_member:
             return replace(report, refusal=decision, refused_at=observation.at)
         if self.refusal is None or observation.problem or observation.is_lagging or observation.unprobed:

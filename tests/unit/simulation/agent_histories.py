@@ -241,6 +241,7 @@ def recover_honestly(seed):
                 break
         require(successor.status == "Open", "the service opens")
         require(all(agent.follows is successor for agent in agents), "every agent follows the open service")
+        require(all(agent.served() is successor for agent in agents), "every agent can serve the new certificate")
         service = successor
     for agent in absent:
         agent.crash()

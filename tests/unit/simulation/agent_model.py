@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from typing import NamedTuple
 
-from ccf_operator.agent import decide
+from ccf_operator.agent import decide, served_certificate
 from ccf_operator.agent.memory import Memory
 from ccf_operator.agent.observation import Observation, Problem, missed_service, plan_reads
 from ccf_operator.agent.settings import Mode, Settings
@@ -149,12 +149,14 @@ class Agent:
             self.world.reached[f"crash after {self.position}"] += 1
         self.state, self.memory = replace(state.from_document(json.loads(self.disk)), times=self.times), Memory()
         self._steps, self.position = iter(()), None
+        self.judgement, self.accepted = None, set()
 
     def step(self):
         """Do the next step, and return whether the poll continues."""
         if self.position is None:
             self._steps = self._poll()
         self.position = next(self._steps, None)
+        self._check_served_certificate()
         return self.position is not None
 
     def poll(self):
@@ -184,6 +186,13 @@ class Agent:
         self.decision = decision = decide.decide(self.state, observation, self.settings, now, self.memory)
         self._check_witnessing(service, observation, decision)
         self.memory = decision.memory
+        self.judgement = served_certificate.judge(self.judgement, decision, observation)
+        if decision.verdict == "Witnessing":
+            self.accepted = {service}
+        elif decision.verdict == "Refused":
+            self.world.reached["refusal of the served service"] += service in self.accepted
+            self.accepted.discard(service)
+        self._check_served_certificate()  # The decision is not on the disk yet.
         self.world.reached.update(f"refusal by {check}" for check in decision.failed_checks)
         self.world.reached[decision.verdict.value] += 1
         yield from self.carry_out(decision, lambda: self._sign(service, flaws, observation, decision))
@@ -198,6 +207,17 @@ class Agent:
             self.witnessed_at, self.first_offered = self.world.clock, {}
         elif observation.view:
             self.first_offered.setdefault(service, self.world.clock)
+
+    def served(self):
+        """Return the service whose certificate the agent would serve in Observe mode, or None."""
+        served = served_certificate.served_identity(Mode.OBSERVE, self.judgement, self.state.witnessed)
+        return None if isinstance(served, served_certificate.Withheld) else self.world.by_key[served.key]
+
+    def _check_served_certificate(self):
+        if (service := self.served()) is not None:
+            require(service.opening is not None, "a served certificate is of an open service")
+            require(service in self.accepted, "a served certificate is of the last accepted service")
+            require(service is self.follows and self.commits, "a served certificate is on the disk")
 
     def carry_out(self, decision, sign):
         self.store(decision.state)

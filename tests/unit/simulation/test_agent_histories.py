@@ -13,7 +13,7 @@ import pytest
 from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 
-from ccf_operator.agent import blind_time, decide, opening_steps
+from ccf_operator.agent import blind_time, decide, opening_steps, served_certificate
 from ccf_operator.agent.settings import Mode
 from ccf_operator.member import agent_state as state
 from ccf_operator.member import checks, successor_rule
@@ -60,6 +60,7 @@ DANGEROUS = {
     ),
     "crash after reading",
     "catching up",
+    "refusal of the served service",
     "key outage during a recovery",
     "signature after an abandoned vote",
     "share for a second generation",
@@ -105,6 +106,19 @@ def keep_successors_current(old, witnessed):
     return replace(old, witnessed=witnessed)
 
 
+def serve_what_is_stored(mode, judgement, stored):
+    return stored.identity
+
+
+def serve_without_comparing(mode, judgement, stored, serve=served_certificate.served_identity):
+    return serve(mode, judgement and replace(judgement, key=stored.identity.key), stored)
+
+
+def ignore_refusals(last, decision, observation, judge=served_certificate.judge):
+    return last if decision.needs_member else judge(last, decision, observation)
+
+
+ACCEPTED = "a served certificate is of the last accepted service"
 ONE_SHARE, COMMITS = "one share for each identity", "the successor has every witnessed commit"
 FOLLOWED = "a followed service has every witnessed commit"
 # Each row has what to replace, the invariant that must then fail, and a seed that is known to show it.
@@ -128,6 +142,15 @@ MUTATIONS = {
     "catching up without proof": (Service, "prove", passing(CheckName.LINEAGE), FOLLOWED, 22),
     "no limit on the blind time": (blind_time, "find_excess", lambda *_: None, "the blind time is limited", 1),
     "Observe acts": (decide, "_act", act_in_every_mode, "Observe signs nothing", 2),
+    "the stored certificate is always served": (
+        served_certificate,
+        "served_identity",
+        serve_what_is_stored,
+        ACCEPTED,
+        0,
+    ),
+    "a left service is served": (served_certificate, "served_identity", serve_without_comparing, ACCEPTED, 0),
+    "a refused service is served": (served_certificate, "judge", ignore_refusals, ACCEPTED, 0),
     "any proposal gets a vote": (
         opening_steps,
         "opening_proposals",

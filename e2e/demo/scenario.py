@@ -123,7 +123,7 @@ class Scenario:
         self._screen.say("fault", "The power is back, and the Kubernetes nodes are ready.")
 
     def _stop_one_node(self) -> None:
-        self._screen.chapter("Stop one node: the service stays available, and the operator replaces the node")
+        self._screen.chapter("Stop one node: the operator replaces it")
         primary = self._network.primary()
         victim = next(name for name in self._network.serving() if name != primary)
         self._kill(victim)

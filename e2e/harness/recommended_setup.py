@@ -57,8 +57,8 @@ def operator_member_objects(
     name = network.spec["governance"]["operatorMember"]["secretRef"]["name"]
     keys = {"type": "kubernetes.io/tls", "stringData": {"tls.crt": member.certificate_pem, "tls.key": member.key_pem}}
     namespace, deployment = operator
-    pod = network.kubectl.within(namespace).get("deployment", deployment)["spec"]["template"]["spec"]
-    account = (namespace, pod.get("serviceAccountName", "default"))
+    field = "--output=jsonpath={.spec.template.spec.serviceAccountName}"
+    account = (namespace, network.kubectl.within(namespace).run("get", "deployment", deployment, field) or "default")
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, **keys}
     return [secret, *secret_access(network.name, name, [account])]
 

@@ -74,9 +74,7 @@ def test_manifest_installs_on_an_empty_cluster_and_the_demo_does_not_remove_it(b
         kubectl.run("label", "namespace", "ccf-demo", f"{manifests.LABEL}={manifests.OWNER}")
         kubectl.run("delete", "deployment", "ccf-operator")
         spec = "/spec/versions/0/schema/openAPIV3Schema/properties/spec"
-        recovery = "properties/recovery"
-        removed = (f"{recovery}/properties/fenceStuckQuorumAfter", f"{recovery}/x-kubernetes-validations")
-        patch = json.dumps([{"op": "remove", "path": f"{spec}/{path}"} for path in removed])
+        patch = json.dumps([{"op": "remove", "path": f"{spec}/properties/recovery/properties/fenceStuckQuorumAfter"}])
         kubectl.run("patch", "crd", existing_cluster.NETWORKS, "--type=json", "--patch", patch)
         with pytest.raises(NotReady, match=existing_cluster.NETWORKS):
             existing_cluster.install(target, variables, screen, print)

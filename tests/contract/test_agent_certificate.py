@@ -58,6 +58,14 @@ class Observed:
         await self.poll_until_served(certificate := await certificate_of(self.first))
         return certificate
 
+    async def restart_with_witnessed(self, tx_id):
+        """Restart the agent with the record of a transaction that the node does not have."""
+        directory = StateDirectory(self.files.state_dir)
+        stored = directory.load_existing()
+        witnessed = replace(stored.state.witnessed, tx_id=tx_id, receipt=None, receipt_tx_id=None)
+        directory.save(replace(stored, state=replace(stored.state, witnessed=witnessed)))
+        self.loop = await in_process(self.files)
+
     async def recover(self, previous):
         await kill(self.first)
         self.target = await self.sandbox.recover("r0", previous + "\n", ledger=self.first.ledger)
@@ -123,6 +131,8 @@ async def test_refused_successor_is_served_only_after_the_member_trusts_it(obser
     await kill(observed.first)
     stranger, observed.target = observed.target, observed.first
     StateDirectory(observed.files.state_dir).request_file(Request.TRUST).write_text(new)
+    observed.loop._apply_requests()  # The poll that follows can take many seconds.
+    assert observed.served() == "NotVerified"
     await observed.poll_until_verdict("Unreachable")
     assert observed.served() == "NotVerified"
     observed.target = stranger
@@ -131,16 +141,19 @@ async def test_refused_successor_is_served_only_after_the_member_trusts_it(obser
 
 async def test_rolled_back_service_is_not_served_even_after_a_restart(observed):
     await observed.open()
-    directory = StateDirectory(observed.files.state_dir)
-    stored = directory.load_existing()
-    lost = replace(stored.state.witnessed, tx_id=TxID(1, 3), receipt=None, receipt_tx_id=None)
-    directory.save(replace(stored, state=replace(stored.state, witnessed=lost)))
-    observed.loop = await in_process(observed.files)
+    await observed.restart_with_witnessed(TxID(1, 3))
     assert observed.served() == "NotVerified"
     await observed.poll_until_served("Refused")
     await kill(observed.first)
     await observed.poll_until_verdict("Unreachable")
     assert observed.served() == "Refused"
+
+
+async def test_lagging_node_does_not_verify_the_service_after_a_restart(observed):
+    await observed.open()
+    await observed.restart_with_witnessed(TxID(9, 100_000))
+    await observed.poll_until_verdict("Witnessing")
+    assert observed.served() == "NotVerified"
 
 
 async def test_successor_is_not_served_until_it_is_on_the_disk(observed, monkeypatch):

@@ -165,6 +165,7 @@ async def test_response_of_the_old_service_is_discarded_after_the_new_one_has_an
     await world.recoveries()
     recovered = await world.recover(world.first)
     world.client.timeout = 60
+    [to_old_service] = world.client._idle
     world.balancer.hold_responses()
     slow = asyncio.create_task(world.recoveries())
 
@@ -178,6 +179,7 @@ async def test_response_of_the_old_service_is_discarded_after_the_new_one_has_an
         flowing.set()
     with pytest.raises(following.ServiceReplaced):
         await slow
+    assert to_old_service.is_closed
     assert await asyncio.gather(world.recoveries(), world.recoveries()) == [1, 1]
 
 

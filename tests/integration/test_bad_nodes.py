@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from ccf_operator.model import labels
+from integration.steady_state import until_network_idle
 from integration.world import impostors
 from integration.world.api import Raw
 from integration.world.network_watch import NetworkWatch
@@ -55,6 +56,35 @@ async def test_hung_majority_does_not_trigger_a_recovery(world: World) -> None:
     assert {name: pod["metadata"]["uid"] for name, pod in world.watch.pods.items()} == uids
     assert world.watch.status.get("history", []) == []
     await world.assert_no_data_loss()
+
+
+async def test_hung_backup_of_an_idle_network_loses_its_traffic_until_it_responds(
+    world: World, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The poll outlasts the primary's wait even on a slow computer, so the node still counts as serving."""
+    monkeypatch.setattr("ccf_operator.controller.observe.node_poller.NODE_POLL_TIMEOUT", 20.0)
+    operator = await world.operator()
+    await world.open()
+    await until_network_idle(operator)
+    names = {one["name"] for one in world.watch.nodes()}
+    backup = next(name for name in names if not world.leads(name))
+    node = world.node(backup)
+
+    with monkeypatch.context() as hang:
+        hang.setattr(node.links, "send", lambda _to, _payload: None)
+        async with impostors.hung(node):
+            await world.watch.until("that the Services drop it", lambda s: _selected(s) == (names - {backup},) * 2)
+            assert world.watch.nodes(name=backup, serving=True, stop=None)
+    node.open_interface(impostors.OPERATOR)
+    await world.watch.until("that the Services select it again", lambda s: _selected(s) == (names, names))
+
+
+def _selected(watch: NetworkWatch) -> tuple[set[str], ...]:
+    """Return the pods of the client Service and of the governance Service."""
+    return tuple(
+        {name for name, pod in watch.pods.items() if label in pod["metadata"]["labels"]}
+        for label in (labels.TRAFFIC, labels.GOVERNANCE)
+    )
 
 
 @pytest.mark.quick

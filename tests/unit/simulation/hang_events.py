@@ -97,6 +97,12 @@ def _run_until(has_happened):
     return happen
 
 
+def _watch_closely(history, pick, how):
+    """Reconcile every few seconds, so that the operator decides while the poll of a hung node is pending."""
+    for _ in range(3 + how % 3):
+        history.step(pause=pick % 3)
+
+
 def _crash_operator(history, pick, how):
     """The operator crashes in the middle of a later plan. Its remaining requests may arrive late."""
     history.crashes_after = pick % 4
@@ -124,6 +130,7 @@ _HARMLESS = {
     "until attempt": _run_until(lambda status: status.attempt is not None),
     "until winner": _run_until(lambda status: status.attempt is not None and status.attempt.winner is not None),
     "run briefly": lambda history, pick, how: history.run(WAIT / 2),
+    "watch closely": _watch_closely,
     "crash operator": _crash_operator,
 }
 _HANDLERS = {

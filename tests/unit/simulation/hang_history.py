@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+import math
 from collections import Counter
 from dataclasses import dataclass, replace
 from datetime import timedelta
@@ -59,6 +60,10 @@ class HangHistory(ScrubbedHistory):
         hosts = self.cluster.host_views()
         return replace(super().observe(between), hosts=hosts)
 
+    def _response_delay(self, process):
+        """The poll of a hung or hidden node is pending until its timeout."""
+        return super()._response_delay(process) if process.runs and not process.mute else math.inf
+
     def reconcile(self, **options):
         before = self.status
         self.counts["reconcile"] += 1
@@ -69,6 +74,7 @@ class HangHistory(ScrubbedHistory):
                 self.note(f"  {self.status.reason}: {self.status.message}")
 
     def _do(self, plan, observation, stop_after):
+        self.invariants.check_traffic(self, plan.effects)
         left_behind = super()._do(plan, observation, stop_after)
         if left_behind:
             self.watch()  # The operator has restarted.

@@ -1,17 +1,20 @@
-"""Checks timed fencing and the removal of nodes that still run, against the processes and ledgers of the model."""
+"""Checks timed fencing, traffic and the removal of nodes that still run, against the model's processes and ledgers."""
 
 from __future__ import annotations
 
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.node_status import StopReason
+from ccf_operator.domain.effects import LabelPod, SetGovernanceLabel, SetPrimaryLabel
 from ccf_operator.model import labels
 from unit.simulation.ccf_model import OPEN, Process, last_tx_id, majority_of, service_of, status_of
 from unit.simulation.invariants import Invariants
 from unit.simulation.kubernetes_model import Violation
 
 SERVICE_LABELS = frozenset({labels.TRAFFIC, labels.GOVERNANCE, labels.PRIMARY})
+TRAFFIC_ENDS_WITHIN = timedelta(seconds=8)
+ELECTION_SETTLES_WITHIN = timedelta(seconds=2)
 
 
 def participants(history) -> set[str]:
@@ -45,6 +48,10 @@ class HangInvariants(Invariants):
         """The IDs of the nodes that CCF has listed as removable."""
         self._undisturbed_attempt: int | None = None
         """The attempt that fenced on a timer, unless a fault has happened since."""
+        self._hung_since: dict[str, datetime] = {}
+        """When each hung process stopped running, by pod."""
+        self._elected_at: dict[tuple[str, int], datetime] = {}
+        """When each primary was first seen, by its ID and view."""
 
     def record_fault(self) -> None:
         self._undisturbed_attempt = None
@@ -55,6 +62,7 @@ class HangInvariants(Invariants):
             self._could_commit_at = history.now
         self._record_removals(history)
         self._volume_has_one_writer(history)
+        self._record_hangs_and_elections(history)
 
     def check_written(self, history) -> None:
         self._record_removals(history)
@@ -115,6 +123,42 @@ class HangInvariants(Invariants):
         if attempt.winner is not None:
             history.counts["timed fencing, then a winner without a further fault"] += 1
 
+    # Traffic
+
+    def _record_hangs_and_elections(self, history) -> None:
+        hung = (pod.name for pod in history.processes() if not pod.process.runs)
+        self._hung_since = {name: self._hung_since.get(name, history.now) for name in hung}
+        if (leader := history.leader()) is not None:
+            self._elected_at.setdefault((leader.node_id, leader.view), history.now)
+
+    def check_traffic(self, history, effects) -> None:
+        """Check the labels that a plan asks for, before any of its effects changes the model."""
+        if history.status.outdated is not None or history.deleting:
+            return
+        for pod in history.processes():
+            record = history.status.node(pod.name)
+            if record is None or record.ended is not None or record.stop is not None:
+                continue
+            before, after = SERVICE_LABELS & pod.labels.keys(), _planned_service_labels(pod, effects)
+            if not pod.process.runs and labels.TRAFFIC in after - before:
+                raise Violation(f"{pod.name} gets clients again while it hangs")
+            if after and self._must_have_lost_traffic(history, pod):
+                raise Violation(f"{pod.name} hangs, but keeps the labels {sorted(after)}")
+            if record.serves_complete_ledger and labels.TRAFFIC in before - after:
+                history.counts["traffic removed before the poll timed out"] += 1
+                _check_early_removal(history, pod)
+
+    def _must_have_lost_traffic(self, history, pod) -> bool:
+        if history.now - self._hung_since.get(pod.name, history.now) < TRAFFIC_ENDS_WITHIN:
+            return False
+        if not _is_quorum_visible(history):
+            return False
+        leader = history.leader()
+        elected_at = self._elected_at.get((leader.node_id, leader.view), history.now)
+        return history.now - elected_at >= ELECTION_SETTLES_WITHIN and service_of(pod.process.log) == service_of(
+            leader.log
+        )
+
     # Removal is not termination
 
     def rule_22_the_operator_takes_no_majority_away(self, history) -> None:
@@ -136,8 +180,7 @@ class HangInvariants(Invariants):
     def _working_nodes_do_not_count_as_absent(self, history) -> None:
         """The operator's own failure to reach a node is no evidence against it."""
         working = participants(history)
-        unseen = {pod.process.node_id for pod in history.cluster.pods_and_orphans() if _is_unseen(history, pod)}
-        if not commits(history, without=frozenset(unseen)) or history.leader().node_id in unseen:
+        if not _is_quorum_visible(history):
             return
         for pod in history.processes():
             record = history.status.node(pod.name)
@@ -194,6 +237,35 @@ class HangInvariants(Invariants):
 
 def _is_unseen(history, pod) -> bool:
     return pod.process is not None and not history.responds_to_operator(pod)
+
+
+def _is_quorum_visible(history) -> bool:
+    """Return whether the primary and a majority that follows it respond to the operator."""
+    unseen = frozenset(pod.process.node_id for pod in history.cluster.pods_and_orphans() if _is_unseen(history, pod))
+    return commits(history, without=unseen) and history.leader().node_id not in unseen
+
+
+def _planned_service_labels(pod, effects) -> set[str]:
+    planned = dict(pod.labels)
+    for effect in effects:
+        match effect:
+            case LabelPod(pod=pod.name):
+                planned |= dict(effect.labels)
+            case SetGovernanceLabel(pod=pod.name):
+                planned[labels.GOVERNANCE] = effect.service
+            case SetPrimaryLabel(pod=pod.name):
+                planned[labels.PRIMARY] = effect.service
+    return {label for label in SERVICE_LABELS if planned.get(label) is not None}
+
+
+def _check_early_removal(history, pod) -> None:
+    """A node that still counts as serving may lose its clients only if the operator and the primary both miss it."""
+    if history.responds_to_operator(pod):
+        raise Violation(f"{pod.name} loses its clients although it responds")
+    if history.cut_off_since is not None:
+        raise Violation(f"{pod.name} loses its clients while the operator is cut off")
+    if pod.process.node_id in participants(history):
+        raise Violation(f"{pod.name} loses its clients although it takes part")
 
 
 def _has_missed_its_removal(pod, leader: Process) -> bool:

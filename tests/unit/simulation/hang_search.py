@@ -63,7 +63,8 @@ def _random_plot(random: Random, nodes: int) -> list[tuple[str, ...]]:
     flapping = [("hang",), *[crash] * minority, ("run briefly",), ("flap", "time"), ("run",)]
     hung_joiner = [(*hang, "exit", "new image"), ("until joiner",), ("hang newest",), ("run",), ending]
     hung_recovery = [*[crash] * (minority + 1), ("until attempt", "until winner"), hang, ("run",), ending]
-    others = [no_majority, hidden_majority, late_return, flapping, hung_joiner, hung_recovery]
+    short_hang = [("hang", "hang disk", "hide"), ("watch closely",), (*ending, "operator cut off"), ("watch closely",)]
+    others = [no_majority, hidden_majority, late_return, flapping, hung_joiner, hung_recovery, short_hang, short_hang]
     return random.choice([replacement, stuck] * 3 + others)
 
 

@@ -222,17 +222,20 @@ class History:
         """Return the result that `controller.observe.node_poller` gives for a slow node, or None if it responds."""
         name = process.pod
         asked = self.asked_at.setdefault(name, self.now)
-        waited = (self.now - asked).total_seconds()
-        if waited < min(process.answers_after, NODE_POLL_TIMEOUT):
+        waited, delay = (self.now - asked).total_seconds(), self._response_delay(process)
+        if waited < min(delay, NODE_POLL_TIMEOUT):
             return NodeAnswers(problem="it has been asked", awaited=name not in self.timed_out_nodes)
         del self.asked_at[name]
-        if process.answers_after < NODE_POLL_TIMEOUT:
+        if delay < NODE_POLL_TIMEOUT:
             self.timed_out_nodes.discard(name)
             return None
         self.timed_out_nodes.add(name)
         return NodeAnswers(
             problem="timed out", silence=ConnectionFailure(UnresponsiveCause.NO_REPLY, "connected, then nothing")
         )
+
+    def _response_delay(self, process: Process) -> float:
+        return process.answers_after
 
     def responds_to_operator(self, pod: Pod) -> bool:
         """Whether a pod's own node answers the operator."""

@@ -24,6 +24,7 @@ def test_network_with_random_hangs_heals_or_names_a_step_that_works(seed):
     ("steps", "counted"),
     [
         (("hang",), "unresponsive node removed without a request"),
+        (("hang", ("watch closely", 0, 2)), "traffic removed before the poll timed out"),
         (("hang disk", "exit"), "timed fencing, then a winner without a further fault"),
         (
             ("isolate host", "until removal", "exit", "exit", "until attempt", "end hangs"),

@@ -41,6 +41,7 @@ from ccf_operator.domain.nodes.new_records import new_node
 from ccf_operator.domain.quorum import quorum_loss as loss
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.quorum.service import ServiceView
+from ccf_operator.domain.quorum.traffic import is_missed, seems_hung
 from ccf_operator.domain.recovery import ranking, recovered_network, results, tokens
 from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss
 from ccf_operator.domain.recovery.next_attempt import may_begin_attempt
@@ -122,6 +123,10 @@ class Mutation:
 
 def _losers_with_a_result(status, attempt, winner):
     return [status.node(it.node) for it in attempt.candidates if it.tx_id is not None and it.node != winner.node]
+
+
+def _traffic(name: str, **parameters: Any) -> UnitTest:
+    return UnitTest("simulation.test_hung_traffic", name, parameters)
 
 
 def _power_cut(name: str) -> UnitTest:
@@ -2415,6 +2420,62 @@ MUTATIONS = (
         lambda _context: None,
         UnitTest("simulation.test_stuck_quorum", "test_nothing_is_fenced_while_the_api_server_refuses_new_pods"),
     ),
+    Mutation(
+        43,
+        "a hung backup keeps its traffic until its poll times out",
+        "domain.quorum.traffic.seems_hung",
+        lambda *_, **__: False,
+        _traffic("test_hung_node_loses_only_its_traffic_until_it_responds", of_primary=False),
+    ),
+    Mutation(
+        43,
+        "the wait for a hung primary starts again after the election",
+        "domain.quorum.traffic.MISSED_AFTER_ELECTION",
+        timedelta(seconds=6),
+        _traffic("test_hung_node_loses_only_its_traffic_until_it_responds", of_primary=True),
+    ),
+    Mutation(
+        43,
+        "a busy backup loses its traffic",
+        "domain.quorum.traffic.MISSED_AFTER",
+        timedelta(seconds=5),
+        _traffic("test_backup_that_pauses_briefly_keeps_its_traffic"),
+    ),
+    Mutation(
+        43,
+        "a node loses its traffic although the primary hears it",
+        "domain.quorum.traffic.is_missed",
+        lambda view, _record: view.primary is not None,
+        _traffic("test_slow_responses_remove_no_traffic", slow="backup"),
+    ),
+    Mutation(
+        43,
+        "nodes lose their traffic although no primary responds",
+        "domain.quorum.traffic.is_missed",
+        lambda view, record: view.primary is None or is_missed(view, record),
+        _traffic("test_slow_responses_remove_no_traffic", slow="all"),
+    ),
+    Mutation(
+        43,
+        "a node loses its traffic although it responds",
+        "domain.quorum.traffic.seems_hung",
+        lambda _context, view, record, is_selected: is_missed(view, record),
+        _traffic("test_node_that_only_the_primary_misses_keeps_its_traffic"),
+    ),
+    Mutation(
+        43,
+        "a hung node gets its traffic back without a response",
+        "domain.quorum.traffic.seems_hung",
+        lambda context, view, record, is_selected: seems_hung(context, view, record, is_selected=True),
+        _traffic("test_hung_node_stays_without_traffic_when_the_operator_is_cut_off"),
+    ),
+    Mutation(
+        43,
+        "no reconcile is due when the evidence is sufficient",
+        "domain.quorum.traffic.seconds_until_hung",
+        lambda _context: None,
+        _traffic("test_reconcile_that_the_operator_schedules_removes_the_traffic"),
+    ),
 )
 
 
@@ -2439,9 +2500,9 @@ def test_every_decision_rule_has_an_invariant_or_a_listed_exception() -> None:
     The Kubernetes model checks rule 3 when a candidate starts. Rules 19 to 21 do not apply to decisions. Rule 23 needs
     failing nodes, and rules 24 to 27 need long ledgers. Rules 28, 29 and 32 have their own histories, with faulty
     endpoints, zones and foreign nodes. Rules 33 to 36, 41 and 42 need an archive, and rule 37 needs a drill. The
-    histories with hangs check rules 38 to 40.
+    histories with hangs check rules 38 to 40 and 43.
     """
-    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, *range(32, 43)} == RULES
+    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, *range(32, 44)} == RULES
 
 
 def test_no_effect_deletes_a_volume() -> None:

@@ -1,4 +1,4 @@
-"""Decides when the Services leave out a node that seems to hang, before its poll has timed out.
+"""Decides when the Services leave out a node that seems to hang, before its poll has timed out (rule 43).
 
 Removing traffic is cheap to undo, so it needs less evidence than any other action. The result therefore changes only
 the labels that the Services select. It is not stored, and a record's `serving` does not depend on it.
@@ -40,9 +40,9 @@ def seems_hung(context: ReadOnlyContext, view: ServiceView, record: NodeRecord, 
         return False
     if not gave_no_response(answers):
         # A poll that the hang interrupted ends with its early responses. They do not show that the node is back.
-        return not is_selected and bool(answers.problem) and _is_missed(view, record)
+        return not is_selected and bool(answers.problem) and is_missed(view, record)
     # Only a response brings a node back. An election or a restart of the operator does not.
-    return not is_selected or _is_missed(view, record)
+    return not is_selected or is_missed(view, record)
 
 
 def seconds_until_hung(context: ReadOnlyContext) -> float | None:
@@ -58,7 +58,8 @@ def seconds_until_hung(context: ReadOnlyContext) -> float | None:
     return min(waits, default=None)
 
 
-def _is_missed(view: ServiceView, record: NodeRecord) -> bool:
+def is_missed(view: ServiceView, record: NodeRecord) -> bool:
+    """Return whether the primary has gone without a reply from a node for long enough."""
     left = _time_until_missed(view, record)
     return left is not None and left <= timedelta(0)
 

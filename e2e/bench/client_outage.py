@@ -1,84 +1,98 @@
-"""`python -m e2e.bench.client_outage [--runs 3]`: measure the outage that a client sees after a majority crashes.
+"""`python -m e2e.bench.client_outage`: measure what the manual's example client sees in each event.
 
-The network and its member agents have default waits. The client is a pod that mounts the service certificate, so the
-time includes the kubelet's delay in updating it. It needs the local test cluster.
+The network is the one that `init --unattended` writes, and the agents have the manual's policy. It needs the local test
+cluster.
 """
 
 from __future__ import annotations
 
 import argparse
+import random
 import sys
 import time
-from collections.abc import Iterator
-from datetime import datetime
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
-from ccf_operator.model import names
 from e2e.bench.filled_network import new_network, report
+from e2e.harness import client_events
 from e2e.harness.environment import Environment
+from e2e.harness.example_clients import Application, Connections, running_application
 from e2e.harness.network import Network
-from e2e.harness.running_agents import running_agents
-from e2e.harness.waiting import eventually
+from e2e.harness.recommended_setup import open_recommended
+from e2e.harness.running_agents import documented_settings, running_agents
 
-_CLIENT = """
-import json, ssl, sys, time, urllib.request
-while True:
-    try:
-        context = ssl.create_default_context(cafile="/identity/bundle.pem")
-        service = json.load(urllib.request.urlopen(sys.argv[1], context=context, timeout=2))
-        print(time.time(), service["service_status"], service["recovery_count"], flush=True)
-    except OSError as error:
-        print(time.time(), error, flush=True)
-    time.sleep(1)
-"""
-
-
-def measure(environment: Environment, runs: int) -> Iterator[str]:
-    """Yield a line for each recovery."""
-    for _ in range(runs):
-        with new_network(environment) as network:
-            network.open().write()
-            _start_client(network)
-            _first_response(network, recoveries=0)
-            with running_agents(network, oldServiceDownFor="2m"):
-                majority = [network.primary(), network.backups()[0]]
-                crashed = time.time()
-                network.kill(*majority)
-                served = _first_response(network, recoveries=1)
-            opened = datetime.fromisoformat(network.status()["service"]["openedAt"]).timestamp()
-        yield f"seconds after the crash: service open {opened - crashed:.0f}, client served {served - crashed:.0f}"
+# The recoveries come last, because the primary of a recovered service cannot hand over.
+EVENTS = {
+    "rollout": client_events.roll_out,
+    "drain": client_events.drain_primary,
+    "primary-crash": client_events.crash_primary,
+    "primary-hang": client_events.hang_primary,
+    "backup-hang": client_events.hang_backup,
+    "majority-crash": client_events.crash_majority,
+    "crash-and-hang": client_events.crash_with_hang,
+    "power-cut": client_events.cut_power,
+}
+QUIET_WRITES = range(40, 60)
+"""How many writes commit before an event. The network becomes idle, and the event meets the polls at a random phase."""
 
 
-def _start_client(network: Network) -> None:
-    host = f"{names.client_service(network.name)}.{network.kubectl.namespace}.svc"
-    stage = network.kubectl.get("pod", network.primary())["spec"]["initContainers"][0]
-    container = {
-        "name": "client",
-        "image": stage["image"],  # The operator's image has Python.
-        "command": ["python3", "-c", _CLIENT, f"https://{host}:{names.CLIENT_PORT}/node/network"],
-        "volumeMounts": [{"name": "identity", "mountPath": "/identity"}],
-    }
-    volume = {"name": "identity", "configMap": {"name": names.identity_config_map(network.name)}}
-    spec = {"containers": [container], "volumes": [volume], "terminationGracePeriodSeconds": 1}
-    network.kubectl.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "client"}, "spec": spec})
+def measure(environment: Environment, options: argparse.Namespace) -> Iterator[str]:
+    """Yield the results of each event. Each run has its own network."""
+    for run in range(1, options.runs + 1):
+        with new_network(environment) as unused, ExitStack() as stack:
+            stack.callback(unused.setting.faults.heal)
+            network = open_recommended(unused.setting)
+            network.write()
+            changes = {"oldServiceDownFor": options.wait} if options.wait else {}
+            stack.enter_context(running_agents(network, **documented_settings(network) | changes))
+            applications = [stack.enter_context(running_application(network, one)) for one in Connections]
+            for event in options.events:
+                yield f"run {run}, {event}:"
+                yield from _measure_event(network, applications, event)
+            network.client.committed += [entry for one in applications for entry in one.committed()]
+            if missing := network.missing():
+                raise RuntimeError(f"committed before, missing now: {missing}")
+            yield f"run {run}: all {len(network.committed())} committed entries are readable"
 
 
-def _first_response(network: Network, recoveries: int) -> float:
-    """Return when the client first verified a response of the open service with this number of recoveries."""
+def _measure_event(network: Network, applications: Sequence[Application], event: str) -> Iterator[str]:
+    _wait_until_quiet(network, applications[0])
+    began = time.time()
+    notes = EVENTS[event](network)
+    ended = time.time()
+    for application in applications:
+        application.wait_for_commits(8, sent_after=ended, within=120)
+    for application in applications:
+        yield (
+            f"  {application.connections} connections: longest gap {application.longest_gap(began):.1f} s, "
+            f"failed {_tally(application.failures(began))}, rolled back {_tally(application.uncommitted(began))}"
+        )
+    if notes:
+        yield "  " + ", ".join(f"{what} {seconds:.1f} s" for what, seconds in notes.items())
 
-    def served_at() -> float:
-        lines = network.kubectl.run("logs", "client").splitlines()
-        served = [line for line in lines if line.endswith(f" Open {recoveries}")]
-        assert served, lines[-1:]
-        return float(served[0].split()[0])
 
-    return eventually("the client is served", served_at, within=400, every=3)
+def _tally(results: Sequence[str]) -> str:
+    kinds = ", ".join(f"{result}: {count}" for result, count in Counter(results).items())
+    return f"{len(results)} ({kinds})" if results else "0"
+
+
+def _wait_until_quiet(network: Network, application: Application) -> None:
+    """Wait until no node has been replaced for a while. A drain, for example, is followed by a rebalance."""
+    pods = None
+    while pods != network.uids():
+        network.wait_for("no rollout is in progress", client_events.is_settled, within=300)
+        pods = network.uids()
+        application.wait_for_commits(random.choice(QUIET_WRITES), sent_after=time.time())
 
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--runs", type=int, choices=range(1, 10), default=3, help="recoveries")
+    parser.add_argument("--runs", type=int, choices=range(1, 10), default=3, help="networks")
+    parser.add_argument("--events", nargs="+", choices=EVENTS, default=list(EVENTS), help="in the order to run them")
+    parser.add_argument("--wait", help="the agents' oldServiceDownFor, such as 2m (default: the manual's)")
     given = parser.parse_args()
-    sys.exit(report(lambda environment: measure(environment, given.runs)))
+    sys.exit(report(lambda environment: measure(environment, given)))

@@ -3,21 +3,32 @@
 from __future__ import annotations
 
 import tempfile
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
+
+import yaml
 
 from ccf_operator.model import names
 from ccf_operator.model.identity import key_fingerprint
 from e2e.harness.agents import Agent, virtual_policy
 from e2e.harness.network import Network
 from e2e.harness.tx_ids import tx_id
+from pages import blocks
 
 
 def policy(join_policy: Mapping[str, Any]) -> dict[str, Any]:
     """Return a policy with no waiting time for the old service, and with the default poll interval."""
     return {key: value for key, value in virtual_policy(join_policy).items() if key != "pollInterval"}
+
+
+def documented_settings(network: Network) -> dict[str, Any]:
+    """Return the policy that the manual recommends, without its mode and attestation, for this network's addresses."""
+    values = next(block for block in blocks("operate/run-a-member-agent.md") if block.language == "yaml")
+    documented = yaml.safe_load(values.text)["policy"]
+    del documented["mode"], documented["attestation"]
+    return documented | {"otherUrls": [_url(network, names.client_service)]}
 
 
 @contextmanager
@@ -46,8 +57,8 @@ def running_agents(network: Network, *standbys: Network, **changes: Any) -> Iter
             raise
 
 
-def _url(network: Network) -> str:
-    address = network.kubectl.get("service", names.governance_service(network.name))["spec"]["clusterIP"]
+def _url(network: Network, service: Callable[[str], str] = names.governance_service) -> str:
+    address = network.kubectl.get("service", service(network.name))["spec"]["clusterIP"]
     return f"https://{address}:{names.CLIENT_PORT}"
 
 
@@ -56,3 +67,14 @@ def wait_until_witnessed(network: Network, agents: Sequence[Agent]) -> None:
     seqno = max(tx_id(entry.tx_id)[1] for entry in network.committed())
     for agent in agents:
         agent.wait_for_witness(seqno, service=key_fingerprint(network.identity()["service_cert.pem"]))
+
+
+@contextmanager
+def running_observer(network: Network, directory: Path) -> Iterator[str]:
+    """Run an Observe agent without keys, and yield the URL at which it serves the service certificate."""
+    interface = network.interface()
+    settings = policy(interface.ask(lambda client: client.get("/gov/service/join-policy"))) | {"mode": "Observe"}
+    member = network.consortium.members[0]
+    with Agent(directory, member, _url(network), interface.service_certificate, settings, key_options=()) as agent:
+        agent.wait_for_witness()
+        yield str(agent.get("/service_cert.pem").url)

@@ -1,0 +1,116 @@
+"""The events whose effect on a client is measured. Each function returns when the network is whole again."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from datetime import datetime
+from typing import Any
+
+from ccf_operator.model import names
+from e2e.harness.network import Network
+from e2e.harness.waiting import eventually, throughout
+
+Notes = dict[str, float]
+"""Further durations that an event measured, in seconds."""
+
+
+def roll_out(network: Network) -> Notes:
+    old = set(network.trusted())
+    network.spec["env"] = [{"name": "ROLLOUT", "value": str(time.time())}]
+    network.kubectl.apply(network.manifest())
+    _wait_until_replaced(network, old)
+    return {}
+
+
+def drain_primary(network: Network) -> Notes:
+    primary = network.primary()
+    host = network.machine_of(primary)
+    try:
+        network.kubectl.run("drain", host, "--ignore-daemonsets", "--delete-emptydir-data", timeout=300)
+        _wait_until_replaced(network, {primary})
+    finally:
+        network.kubectl.run("uncordon", host)
+    return {}
+
+
+def crash_primary(network: Network) -> Notes:
+    primary = network.primary()
+    network.kill(primary)
+    _wait_until_replaced(network, {primary})
+    return {}
+
+
+def hang_primary(network: Network) -> Notes:
+    return _hang(network, network.primary())
+
+
+def hang_backup(network: Network) -> Notes:
+    return _hang(network, network.backups()[0])
+
+
+def crash_majority(network: Network) -> Notes:
+    majority = network.primary(), network.backups()[0]
+    return _recover(network, lambda: network.kill(*majority))
+
+
+def crash_with_hang(network: Network) -> Notes:
+    primary, backup = network.primary(), network.backups()[0]
+
+    def fault() -> None:
+        network.freeze(backup)
+        network.kill(primary)
+
+    return _recover(network, fault)
+
+
+def cut_power(network: Network) -> Notes:
+    def fault() -> None:
+        network.setting.faults.power_off("all")
+        network.setting.faults.power_on("all")
+
+    return _recover(network, fault)
+
+
+def _hang(network: Network, node: str) -> Notes:
+    """The node is killed after it has lost its traffic, because its replacement would otherwise take five minutes."""
+    assert node in _endpoints(network)
+    began = time.monotonic()
+    network.freeze(node)
+    eventually(f"{node} loses its traffic", lambda: node not in _endpoints(network), within=60, every=0.1)
+    notes = {"until the node lost its traffic": time.monotonic() - began}
+    # This outlasts the client's timeout. An earlier kill would end the requests that wait for the node.
+    throughout(f"{node} gets no traffic", lambda: node not in _endpoints(network), during=10)
+    network.kill(node)
+    _wait_until_replaced(network, {node})
+    return notes
+
+
+def _recover(network: Network, fault: Callable[[], None]) -> Notes:
+    recoveries = network.status()["recoveries"]
+    began = time.time()
+    fault()
+    status = network.wait_for_recovered(recoveries + 1, within=400)
+    timeline = status["history"][0]["timeline"]
+    steps = {"winner chosen": "chosenAt", "members asked": "joinedAt", "accepted": "acceptedAt", "open": "openAt"}
+    return {step: datetime.fromisoformat(timeline[field]).timestamp() - began for step, field in steps.items()}
+
+
+def _endpoints(network: Network) -> set[str]:
+    """Return the pods that get new connections from the client Service."""
+    slices = network.kubectl.list("endpointslices", f"kubernetes.io/service-name={names.client_service(network.name)}")
+    endpoints = [endpoint for one in slices for endpoint in one["endpoints"] or ()]
+    return {endpoint["targetRef"]["name"] for endpoint in endpoints if endpoint["conditions"]["ready"]}
+
+
+def _wait_until_replaced(network: Network, old: set[str]) -> None:
+    def is_replaced(status: dict[str, Any]) -> bool:
+        serving = {record["name"] for record in status["nodes"] if record.get("serving")}
+        return is_settled(status) and len(serving) == network.nodes and not serving & old
+
+    network.wait_for(f"{', '.join(sorted(old))} are replaced", is_replaced, within=300)
+
+
+def is_settled(status: dict[str, Any]) -> bool:
+    """Return whether the network runs, and no rollout is in progress."""
+    return status["phase"] == "Running" and (status.get("rollout") or {}).get("phase", "Complete") == "Complete"

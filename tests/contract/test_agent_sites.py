@@ -108,6 +108,24 @@ async def test_agent_with_one_site_awaits_a_hanging_address_once_and_notices_its
         await finder.close()
 
 
+async def test_wait_for_the_old_service_begins_while_a_poll_cannot_connect(agents, sites, monkeypatch):
+    [agent] = agents.members
+    key = agent.loop.report.witnessed.identity.key
+    old, sites["east"], sites["west"] = sites["east"], HANGS, HANGS
+    monkeypatch.setattr(reading, "PROBE_TIMEOUT", 0.5)
+    monkeypatch.setattr(sites_module, "connect", partial(connect, timeout=3600))
+    poll = asyncio.create_task(agent.loop.poll())
+
+    async def is_waiting():
+        return key in agent.loop._memory.silent_since
+
+    await until(is_waiting)
+    assert not poll.done()
+    sites["east"] = old
+    await poll
+    assert not await is_waiting()
+
+
 async def test_loss_is_accepted_only_within_the_limit_and_also_in_a_second_attempt(agents, sites, tmp_path):
     [agent] = agents.members
     seen = agent.loop.report.witnessed.tx_id

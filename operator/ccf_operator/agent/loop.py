@@ -15,7 +15,7 @@ from ccf_operator.agent import acting, audit_entries, audit_log, member_requests
 from ccf_operator.agent.audit_log import Event
 from ccf_operator.agent.decide import ActionKind, Decision, Verdict, decide
 from ccf_operator.agent.key_monitor import KeyMonitor
-from ccf_operator.agent.memory import Memory
+from ccf_operator.agent.memory import Memory, note_probes
 from ccf_operator.agent.observation import Observation
 from ccf_operator.agent.observing import observe
 from ccf_operator.agent.repetitions import Repetitions
@@ -89,7 +89,7 @@ class Agent:
         """Poll once, and return the number of seconds until the next poll. Raises nothing."""
         try:
             self._apply_requests()
-            observing = observe(self._sites, self._state, self._settings, self._failed_node)
+            observing = observe(self._sites, self._state, self._settings, self._failed_node, self._note_probes)
             async with observing as (observation, connection):
                 overdue = max(observation.at - self._poll_due, 0.0)
                 delay = await self._handle(replace(observation, unobserved=overdue), connection)
@@ -111,6 +111,9 @@ class Agent:
         if observation.problem is None:
             self._set_problem(Problem.INTERNAL, None)
         return delay
+
+    def _note_probes(self, observation: Observation) -> None:
+        self._memory = note_probes(self._memory, observation)
 
     def _apply_requests(self) -> None:
         for request in self._directory.pending_requests():

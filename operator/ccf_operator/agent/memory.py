@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
 from ccf_operator.agent.observation import Observation
+from ccf_operator.member.records import Summary
 
 
 @dataclass(frozen=True)
@@ -40,16 +41,27 @@ class Memory:
         return at - self.silent_since[key] if key in self.silent_since else None
 
 
-def remember(memory: Memory, observation: Observation) -> Memory:
-    """Advance the timers by one poll."""
-    at, summary = observation.at, observation.view.summary if observation.view else observation.summary
+def note_probes(memory: Memory, observation: Observation) -> Memory:
+    """Start the timer of each service that did not answer, unless it is running. Reset all other timers."""
+    at, summary = observation.at, _latest_summary(observation)
     key = summary.identity.key if summary else None
     silent = (each for each, addresses in observation.answering.items() if not addresses and each != key)
     since = {each: min(memory.silent_since.get(each, at) + observation.unobserved, at) for each in silent}
-    memory = replace(memory, silent_since=since)
+    return replace(memory, silent_since=since)
+
+
+def remember(memory: Memory, observation: Observation) -> Memory:
+    """Advance the timers by one poll."""
+    at, summary = observation.at, _latest_summary(observation)
+    key = summary.identity.key if summary else None
+    memory = note_probes(memory, observation)
     situation = (summary.identity.key, summary.status) if summary else None
     if situation != memory.situation or memory.situation_since is None:
         memory = replace(memory, situation=situation, situation_since=at)
     if key not in (None, memory.service):
         memory = replace(memory, service=key, ready_since=None, attempts={})
     return memory
+
+
+def _latest_summary(observation: Observation) -> Summary | None:
+    return observation.view.summary if observation.view else observation.summary

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import replace
 from functools import partial
@@ -20,19 +20,26 @@ from ccf_operator.member.errors import AccessError, Lagging, RolledBack, Unreach
 from ccf_operator.member.receipts import receipt_of
 from ccf_operator.member.records import AWAITING_MEMBERS, Identity
 from ccf_operator.model.text import printable_line
+from ccf_operator.runtime.cancellation import cancel_and_wait
 
+SLOW_CONNECTION = 1.0
+"""After how many seconds without a connection a poll starts to probe, and the pause between those probes."""
 _PROBLEMS = {Unreachable: Problem.UNREACHABLE, Untrusted: Problem.UNTRUSTED, RolledBack: Problem.ROLLED_BACK}
 
 
 @asynccontextmanager
 async def observe(
-    sites: Sites, state: State, settings: Settings, avoid: str | None = None
+    sites: Sites, state: State, settings: Settings, avoid: str | None, on_probes: Callable[[Observation], None]
 ) -> AsyncIterator[tuple[Observation, Connection | None]]:
-    """Yield what one poll found, and its connection, which stays pinned to the node that was read."""
+    """Yield what one poll found, and its connection, which stays pinned to the node that was read.
+
+    `on_probes` receives the result of the probes that finish before the poll has a connection.
+    """
     async with AsyncExitStack() as stack:
         connection, failure = None, None
         try:
-            connection = await stack.enter_async_context(connect(await sites.choose(), avoid=avoid))
+            async with _probing_meanwhile(sites, state, on_probes):
+                connection = await stack.enter_async_context(connect(await sites.choose(), avoid=avoid))
             if connection.summary.status in AWAITING_MEMBERS:
                 await reading.prefer_primary(connection)
         except AccessError as error:
@@ -66,6 +73,30 @@ async def observe(
             problem = _PROBLEMS.get(type(failure), Problem.INCOMPLETE)
             found = replace(found, problem=problem, detail=printable_line(str(failure), 500))
         yield found, connection
+
+
+@asynccontextmanager
+async def _probing_meanwhile(
+    sites: Sites, state: State, on_probes: Callable[[Observation], None]
+) -> AsyncIterator[None]:
+    """Look for the earlier services while the block takes long.
+
+    During an outage, the governance address can drop packets until the recovered service appears. Without these probes,
+    the wait for the old service would begin only then.
+    """
+
+    async def keep_probing() -> None:
+        while True:
+            await asyncio.sleep(SLOW_CONNECTION)
+            answering, unprobed = await _probe(plan_reads(state, None).probe, sites, None)
+            if not unprobed:  # Only the poll's own connection can show that the proxy works.
+                on_probes(Observation(time.monotonic(), answering=answering))
+
+    probing = asyncio.create_task(keep_probing())
+    try:
+        yield
+    finally:
+        await cancel_and_wait(probing)
 
 
 async def _probe(

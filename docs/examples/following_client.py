@@ -31,6 +31,8 @@ SERVICE_ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 FETCH_INTERVAL = 0.25
 """The shortest time between two fetches of the certificate, in seconds."""
 POLL_INTERVAL = 0.1
+CONNECT_TIMEOUT = 2.0
+"""A Service without endpoints can drop packets, and Linux then retries less and less often. A new attempt is faster."""
 _FAILURES = (httpx.HTTPError, OSError, KeyError, ValueError)
 
 log = logging.getLogger(__name__)
@@ -236,7 +238,8 @@ class FollowingClient:
         return response
 
     def _connect(self, tls: ssl.SSLContext) -> httpx.AsyncClient:
-        return httpx.AsyncClient(base_url=self.url, verify=tls, timeout=self.timeout, trust_env=False)
+        timeout = httpx.Timeout(self.timeout, connect=min(self.timeout, CONNECT_TIMEOUT))
+        return httpx.AsyncClient(base_url=self.url, verify=tls, timeout=timeout, trust_env=False)
 
 
 def _outcome(tx_id: str, status: str, writer: Service, reporter: Service) -> Outcome | None:

@@ -14,6 +14,7 @@ class History:
 
     def __init__(self, seed, world=None):
         self.seed, self.random = seed, Random(seed)
+        self.delays = Random(f"delays {seed}")  # It has its own sequence, so that known seeds keep their events.
         self.world = world or self._random_world()
         self.crash_rate = self.random.choice([0.0, 0.1, 0.3])
         self.log = []
@@ -75,6 +76,8 @@ class History:
         for agent in agents * rounds:
             if agent in down:
                 continue
+            if self.delays.random() < 0.2:
+                self._connect_slowly(agent)
             world.clock += random.choice([0.1, 1.0, 3.0])
             while agent.step():
                 if agent.position != "reading" and random.random() < self.crash_rate:
@@ -86,6 +89,13 @@ class History:
                 world.deliver(random.randrange(len(world.in_flight)))
             if world.in_flight and random.random() < 0.1:
                 world.in_flight.pop()
+
+    def _connect_slowly(self, agent):
+        """A hidden service can answer these early probes, and be hidden again when the poll connects."""
+        old, was_hidden = agent.follows, agent.follows.hidden
+        old.hidden = was_hidden and self.delays.random() < 0.5
+        agent.probe_while_connecting()
+        old.hidden = was_hidden
 
     def show(self, service=None):
         service, agents, rounds = service or self._service(), self._agents(), self.random.randint(1, 4)

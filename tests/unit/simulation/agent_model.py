@@ -11,8 +11,7 @@ from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from typing import NamedTuple
 
-from ccf_operator.agent import decide, served_certificate
-from ccf_operator.agent.memory import Memory
+from ccf_operator.agent import decide, memory, served_certificate
 from ccf_operator.agent.observation import Observation, Problem, missed_service, plan_reads
 from ccf_operator.agent.settings import Mode, Settings
 from ccf_operator.ccf.governance.state import ProposalState
@@ -147,7 +146,7 @@ class Agent:
     def crash(self):
         if self.position:
             self.world.reached[f"crash after {self.position}"] += 1
-        self.state, self.memory = replace(state.from_document(json.loads(self.disk)), times=self.times), Memory()
+        self.state, self.memory = replace(state.from_document(json.loads(self.disk)), times=self.times), memory.Memory()
         self._steps, self.position = iter(()), None
         self.judgement, self.accepted = None, set()
 
@@ -164,6 +163,11 @@ class Agent:
             pass
         return self.decision
 
+    def probe_while_connecting(self):
+        """Look for the earlier services before a poll has reached any node."""
+        self.memory = memory.note_probes(self.memory, self._observe(None))
+        self.world.reached["wait that runs during a slow connection"] += bool(self.memory.silent_since)
+
     def trust(self, service):
         self.crash()
         self.store(state.trust(self.state, service.identity))
@@ -179,7 +183,7 @@ class Agent:
                 self.commits.add(self.follows.ledger[tx_id.seqno - 1])
 
     def _poll(self):
-        service, observation = self.route, self._observe()
+        service, observation = self.route, self._observe(self.route if self.route.alive else None)
         flaws = set(service.flaws)
         yield "reading"
         now = views.NOW + timedelta(seconds=self.world.clock)
@@ -229,9 +233,8 @@ class Agent:
             sign()
             yield f"signing {decision.action}"
 
-    def _observe(self):
+    def _observe(self, service):
         world = self.world
-        service = self.route if self.route.alive else None
         summary = service.summary() if service else None
         plan = plan_reads(self.state, summary)
         observed = [one for one in world.services if one.alive and (one is service or not one.hidden)]

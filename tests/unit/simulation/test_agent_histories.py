@@ -13,7 +13,7 @@ import pytest
 from hypothesis import Phase, given, settings
 from hypothesis import strategies as st
 
-from ccf_operator.agent import blind_time, decide, opening_steps, served_certificate
+from ccf_operator.agent import blind_time, decide, memory, opening_steps, served_certificate
 from ccf_operator.agent.settings import Mode
 from ccf_operator.member import agent_state as state
 from ccf_operator.member import checks, successor_rule
@@ -60,6 +60,7 @@ DANGEROUS = {
     ),
     "crash after reading",
     "catching up",
+    "wait that runs during a slow connection",
     "refusal of the served service",
     "key outage during a recovery",
     "signature after an abandoned vote",
@@ -118,6 +119,11 @@ def ignore_refusals(last, decision, observation, judge=served_certificate.judge)
     return last if decision.needs_member else judge(last, decision, observation)
 
 
+def keep_timers_running(old, observation, note_probes=memory.note_probes):
+    new = note_probes(old, observation)
+    return new if observation.summary else replace(new, silent_since=old.silent_since | new.silent_since)
+
+
 ACCEPTED = "a served certificate is of the last accepted service"
 ONE_SHARE, COMMITS = "one share for each identity", "the successor has every witnessed commit"
 FOLLOWED = "a followed service has every witnessed commit"
@@ -139,6 +145,7 @@ MUTATIONS = {
         76,
     ),
     "no waiting": (checks, "check_old_service_down", passing("OldServiceDown"), "the old service is down", 5),
+    "an early probe resets no timer": (memory, "note_probes", keep_timers_running, "the old service is down", 0),
     "catching up without proof": (Service, "prove", passing(CheckName.LINEAGE), FOLLOWED, 22),
     "no limit on the blind time": (blind_time, "find_excess", lambda *_: None, "the blind time is limited", 1),
     "Observe acts": (decide, "_act", act_in_every_mode, "Observe signs nothing", 2),

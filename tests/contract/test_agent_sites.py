@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import shutil
+import time
 from functools import partial
+from types import SimpleNamespace
 
 import pytest
 
+from ccf_operator.agent import observing
 from ccf_operator.agent import sites as sites_module
 from ccf_operator.agent.sites import Sites
 from ccf_operator.member import reading
@@ -108,22 +111,40 @@ async def test_agent_with_one_site_awaits_a_hanging_address_once_and_notices_its
         await finder.close()
 
 
-async def test_wait_for_the_old_service_begins_while_a_poll_cannot_connect(agents, sites, monkeypatch):
-    [agent] = agents.members
-    key = agent.loop.report.witnessed.identity.key
-    old, sites["east"], sites["west"] = sites["east"], HANGS, HANGS
+async def begin_poll_that_cannot_connect(agent, sites, monkeypatch):
+    """Return the task of a poll that waits for a site, after it has started the wait for the old service."""
+    sites.update(east=HANGS, west=HANGS)
     monkeypatch.setattr(reading, "PROBE_TIMEOUT", 0.5)
     monkeypatch.setattr(sites_module, "connect", partial(connect, timeout=3600))
     poll = asyncio.create_task(agent.loop.poll())
 
     async def is_waiting():
-        return key in agent.loop._memory.silent_since
+        return bool(agent.loop._memory.silent_since)
 
     await until(is_waiting)
     assert not poll.done()
+    return poll
+
+
+async def test_wait_that_began_during_a_slow_connection_ends_when_the_old_service_returns(agents, sites, monkeypatch):
+    [agent], old = agents.members, sites["east"]
+    poll = await begin_poll_that_cannot_connect(agent, sites, monkeypatch)
     sites["east"] = old
     await poll
-    assert not await is_waiting()
+    assert agent.loop._memory.silent_since == {}
+
+
+async def test_suspension_during_the_first_connection_does_not_count_as_waiting(agents, sites, monkeypatch):
+    await kill(sites["east"])
+    new = await agents.offer_recovery("new", sites["east"].ledger)
+    agents.policy["oldServiceDownFor"] = "2m"
+    await agents.restart()
+    [agent] = agents.members
+    poll = await begin_poll_that_cannot_connect(agent, sites, monkeypatch)
+    monkeypatch.setattr(observing, "time", SimpleNamespace(monotonic=lambda: time.monotonic() + 600))
+    sites["west"] = new
+    await poll
+    assert agent.status()["verdict"] == "WaitingForOldService"
 
 
 async def test_loss_is_accepted_only_within_the_limit_and_also_in_a_second_attempt(agents, sites, tmp_path):

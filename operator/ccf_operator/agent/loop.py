@@ -114,6 +114,7 @@ class Agent:
 
     def _note_probes(self, observation: Observation) -> None:
         self._memory = note_probes(self._memory, observation)
+        self._poll_due = min(self._poll_due, observation.at + LONGEST_POLL)  # The first poll has no deadline yet.
 
     def _apply_requests(self) -> None:
         for request in self._directory.pending_requests():

@@ -45,10 +45,12 @@ async def observe(
         except AccessError as error:
             failure = error
         summary = connection.summary if connection else None
+        if summary is not None:
+            sites.take_answers(summary.identity)  # This poll has newer evidence that the service answers.
         plan = plan_reads(state, summary)
         # A probe can take seconds, so the view is read after it. The time is that of the probes, so that a node cannot
         # make the waiting time for the old service pass by responding slowly.
-        answering, unprobed = await _probe(plan.probe, sites, connection)
+        answering, unprobed = await probe_services(plan.probe, sites, connection)
         found = Observation(time.monotonic(), summary, answering=answering, unprobed=unprobed)
         try:
             if connection and plan.view:
@@ -61,7 +63,7 @@ async def observe(
                 known = state.witnessed
                 receipt = await receipt_of(connection.client, known.receipt_tx_id) if known.receipt_tx_id else None
                 descent = check_descent(connection.summary.identity, known, receipt)
-                also_answering, _ = await _probe([missed], sites, connection)
+                also_answering, _ = await probe_services([missed], sites, connection)
                 found = replace(found, descent=descent, answering=answering | also_answering)
             if connection and plan.witness:
                 found = replace(found, witnessed=await reading.witness(connection, plan.witness))
@@ -88,8 +90,9 @@ async def _probing_meanwhile(
     async def keep_probing() -> None:
         while True:
             await asyncio.sleep(SLOW_CONNECTION)
-            answering, unprobed = await _probe(plan_reads(state, None).probe, sites, None)
-            if not unprobed:  # Only the poll's own connection can show that the proxy works.
+            answering, unprobed = await probe_services(plan_reads(state, None).probe, sites, None)
+            # A doubt about the proxy resets no timer here, because only the poll's own connection can remove it.
+            if not unprobed or any(answering.values()):
                 on_probes(Observation(time.monotonic(), answering=answering))
 
     probing = asyncio.create_task(keep_probing())
@@ -99,7 +102,7 @@ async def _probing_meanwhile(
         await cancel_and_wait(probing)
 
 
-async def _probe(
+async def probe_services(
     identities: Sequence[Identity], sites: Sites, connection: Connection | None
 ) -> tuple[dict[str, tuple[str, ...]], tuple[str, ...]]:
     """Return the fields `answering` and `unprobed` of an observation."""
@@ -107,6 +110,6 @@ async def _probe(
     is_answering = partial(sites.is_answering, proxy_works=bool(connection and connection.route.proxy))
     async with asyncio.TaskGroup() as group:
         tasks = {one.key: {url: group.create_task(is_answering(url, one)) for url in urls} for one in identities}
-    answering = {key: tuple(url for url in urls if by_url[url].result()) for key, by_url in tasks.items()}
+    answering = {one.key: tuple(sorted(sites.take_answers(one), key=urls.index)) for one in identities}
     unprobed = tuple(url for url in urls if any(by_url[url].result() is None for by_url in tasks.values()))
     return {key: found for key, found in answering.items() if found or not unprobed}, unprobed

@@ -10,6 +10,7 @@ import asyncio
 import math
 import time
 from collections.abc import Sequence
+from typing import NamedTuple
 
 from ccf_operator.member import reading
 from ccf_operator.member.connection import connect
@@ -23,6 +24,14 @@ SHORT_WAIT = 0.25
 """How long a poll waits for the new probe of an address at which the previous one has just timed out, in seconds."""
 
 
+class _Probe(NamedTuple):
+    """Probes can stand in for each other only if all of this is equal."""
+
+    url: str
+    service: str
+    proxy_works: bool
+
+
 class Sites:
     """The governance address of each site, and other addresses at which the agent only looks for earlier services."""
 
@@ -32,8 +41,10 @@ class Sites:
         self._urls = list(dict.fromkeys(urls))
         """The site that was chosen last is at the end."""
         self._searches: dict[str, asyncio.Task[Unreachable | None]] = {}
-        self._probes: dict[tuple[str, str], asyncio.Task[bool | None]] = {}
-        self._timed_out_at: dict[tuple[str, str], float] = {}
+        self._probes: dict[_Probe, asyncio.Task[bool | None]] = {}
+        self._timed_out_at: dict[_Probe, float] = {}
+        self._answers: dict[str, set[str]] = {}
+        """By the key of a service, the addresses at which it has answered a probe that no poll has reported yet."""
 
     async def choose(self) -> str:
         """Return the address for the next poll. Raises Unreachable if none of several sites responds.
@@ -66,10 +77,10 @@ class Sites:
 
     async def is_answering(self, url: str, identity: Identity, *, proxy_works: bool) -> bool | None:
         """Call `reading.is_answering`. A recent timeout stands while the next probe is running."""
-        key = url, identity.key
+        key = _Probe(url, identity.key, proxy_works)
         is_running = key in self._probes
         if not is_running:
-            self._probes[key] = asyncio.create_task(self._probe(url, identity, proxy_works))
+            self._probes[key] = asyncio.create_task(self._probe(key, identity))
         probe = self._probes[key]
         has_just_timed_out = time.monotonic() - self._timed_out_at.get(key, -math.inf) < 2 * reading.PROBE_TIMEOUT
         if not has_just_timed_out:
@@ -78,13 +89,19 @@ class Sites:
             await asyncio.wait([probe], timeout=SHORT_WAIT)
         return probe.result() if probe.done() else False
 
-    async def _probe(self, url: str, identity: Identity, proxy_works: bool) -> bool | None:
-        key, started = (url, identity.key), time.monotonic()
+    def take_answers(self, identity: Identity) -> set[str]:
+        """Return the addresses at which the service has answered since the last call, also in the background."""
+        return self._answers.pop(identity.key, set())
+
+    async def _probe(self, key: _Probe, identity: Identity) -> bool | None:
+        started = time.monotonic()
         try:
-            result = await reading.is_answering(url, identity, proxy_works=proxy_works)
+            result = await reading.is_answering(key.url, identity, proxy_works=key.proxy_works)
         finally:
             del self._probes[key]
             self._timed_out_at.pop(key, None)
+        if result:
+            self._answers.setdefault(identity.key, set()).add(key.url)
         if result is False and time.monotonic() - started >= reading.PROBE_TIMEOUT:
             self._timed_out_at[key] = time.monotonic()
         return result

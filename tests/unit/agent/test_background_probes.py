@@ -1,0 +1,61 @@
+"""A probe that outlasts the poll that started it must neither hide an old service nor block a recovery."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from ccf_operator.agent import sites as sites_module
+from ccf_operator.agent.observing import probe_services
+from ccf_operator.agent.sites import Sites
+from ccf_operator.member import reading
+from unit.member import views
+
+URL = "https://bank.example"
+OLD = views.witnessed("old").identity
+
+
+@pytest.fixture
+async def sites():
+    yield (opened := Sites([URL], []))
+    await opened.close()
+
+
+async def test_answer_to_a_background_probe_is_reported_once_by_the_next_poll(sites, monkeypatch):
+    results = asyncio.Queue()
+
+    async def is_answering(*_, **__):
+        result = await results.get()
+        results.task_done()
+        return result
+
+    monkeypatch.setattr(reading, "is_answering", is_answering)
+    monkeypatch.setattr(sites_module, "SHORT_WAIT", 0)
+    monkeypatch.setattr(reading, "PROBE_TIMEOUT", 0)
+    results.put_nowait(False)
+    await probe_services([OLD], sites, None)
+    monkeypatch.setattr(reading, "PROBE_TIMEOUT", 3600)
+    assert await probe_services([OLD], sites, None) == ({OLD.key: ()}, ())
+
+    results.put_nowait(True)
+    await results.join()
+
+    for expected in ((URL,), ()):
+        results.put_nowait(False)
+        assert await probe_services([OLD], sites, None) == ({OLD.key: expected}, ())
+
+
+async def test_poll_with_a_working_proxy_does_not_rely_on_a_probe_from_before_its_connection(sites, monkeypatch):
+    has_started = asyncio.Event()
+
+    async def is_answering(*_, proxy_works):
+        has_started.set()
+        return False if proxy_works else await asyncio.Future()
+
+    monkeypatch.setattr(reading, "is_answering", is_answering)
+    early = asyncio.create_task(sites.is_answering(URL, OLD, proxy_works=False))
+    await has_started.wait()
+    early.cancel()
+    async with asyncio.timeout(10):
+        assert await sites.is_answering(URL, OLD, proxy_works=True) is False

@@ -29,8 +29,10 @@ An election resets the times of the acknowledgements, and a hung primary has bee
 def nodes_for_clients(context: ReadOnlyContext) -> set[str]:
     """Return the names of the nodes that the client Service should select."""
     view = view_recorded_service(context)
-    able = (record for record in context.status.live_nodes() if record.serves_complete_ledger and record.stop is None)
-    return {it.name for it in able if not seems_hung(context, view, it, is_selected=_has_clients(context, it))}
+    able = [record for record in context.status.live_nodes() if record.serves_complete_ledger and record.stop is None]
+    responsive = [it for it in able if not seems_hung(context, view, it, is_selected=_has_clients(context, it))]
+    # If the labels are removed while the operator is cut off, every node seems to hang.
+    return {record.name for record in responsive or able}
 
 
 def seems_hung(context: ReadOnlyContext, view: ServiceView, record: NodeRecord, *, is_selected: bool) -> bool:

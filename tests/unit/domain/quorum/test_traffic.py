@@ -76,6 +76,10 @@ def test_node_gets_its_traffic_back_only_when_it_responds(situation, expected):
     assert nodes_for_clients(of) == nodes_for_members(of) == set(expected)
 
 
+def test_operator_that_is_cut_off_restores_the_labels_of_an_empty_client_service():
+    assert nodes_for_clients(context(responding="", selected="")) == set("abc")
+
+
 @pytest.mark.parametrize(
     ("situation", "expected"),
     [

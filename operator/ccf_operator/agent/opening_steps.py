@@ -17,6 +17,8 @@ from ccf_operator.member.records import Governance, ServiceView
 
 # CCF does not merge equal proposals, and the agent may not withdraw one. So the members take turns to propose.
 TURN_SECONDS = 0.5
+# An operator member proposes about a second after the members are asked. A second proposal would stay open.
+OPERATOR_TURN_SECONDS = 2.0
 
 
 class ActionKind(StrEnum):
@@ -55,7 +57,7 @@ def missing_steps(view: ServiceView, member_id: str | None) -> list[Step]:
 
 def due_at(step: Step, memory: Memory, governance: Governance, member_id: str | None) -> float:
     """Return the earliest time for the message, on the monotonic clock."""
-    turn = TURN_SECONDS * _place_in_line(governance, member_id) if step.kind is ActionKind.PROPOSE else 0.0
+    turn = _wait_for_turn(governance, member_id) if step.kind is ActionKind.PROPOSE else 0.0
     if (attempts := memory.attempts.get((step.kind, step.proposal_id))) is None:
         return (memory.ready_since or 0.0) + turn
     first, longest = _PAUSES[step.kind]
@@ -70,9 +72,12 @@ def note_attempt(memory: Memory, step: Step, at: float) -> Memory:
     return replace(memory, attempts={**memory.attempts, key: Attempts(memory.attempts[key].count + 1, at)})
 
 
-def _place_in_line(governance: Governance, member_id: str | None) -> int:
-    # Members with a share come first, because the others, such as the operator's member, rarely run an agent.
+def _wait_for_turn(governance: Governance, member_id: str | None) -> float:
+    """Return for how many seconds the agent lets others propose first."""
     active = [each.member_id for each in governance.members if each.status == MemberStatus.ACTIVE]
     holders = governance.share_holders
+    # A member without a share is probably the operator's. It rarely runs an agent, so its agent comes last.
+    has_operator = any(each not in holders for each in active)
     line = sorted(active, key=lambda each: (each not in holders, each))
-    return line.index(member_id) if member_id in line else len(line)
+    place = line.index(member_id) if member_id in line else len(line)
+    return (OPERATOR_TURN_SECONDS if has_operator else 0.0) + TURN_SECONDS * place

@@ -195,6 +195,15 @@ def test_members_take_turns_to_propose():
     assert turns == [0, 1, 2]
 
 
+def test_operator_member_can_propose_before_any_agent_but_delays_no_vote():
+    rules = governance([member("alice"), member("operator", recovers=False, recovery_role="NonParticipant")])
+    rules = replace(rules, recovery_threshold=1)
+    alone, voter = Agent(witnessed(governance=rules)), Agent(witnessed(governance=rules))
+    actions = [alone.sees(view(governance=rules), after=after).action for after in (0, 1.5, 0.5)]
+    assert actions == ["Nothing", "Nothing", "Propose"]
+    assert voter.sees(view(governance=rules, proposals=VOTABLE.proposals)).action == "Vote"
+
+
 @pytest.mark.parametrize(
     ("found", "action", "times"),
     [

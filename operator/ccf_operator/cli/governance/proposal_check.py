@@ -77,7 +77,7 @@ def opening_problem(actions: Sequence[Action], expected: Expected, known: Knowle
     """Return why the actions would open a service unsafely, or an empty string if they would not."""
     problem = proposal_checks.opening_problem(actions, expected.key, expected.recovered_from)
     if problem is OpeningProblem.OTHER_SERVICE:
-        return "The proposal opens a fork instead of the service that the operator selected."
+        return "The proposal opens a fork instead of the selected service, or is left over from an earlier recovery."
     if problem is OpeningProblem.OTHER_PREVIOUS:
         return "The proposal names the wrong previous service for this recovery."
     if problem in (None, OpeningProblem.NO_OPENING) or CheckName.PROPOSALS in known.accepted:

@@ -42,6 +42,7 @@ def test_command_prints_the_steps_that_remain(capsys):
     printed = capsys.readouterr().out
     for step in ("operatorMembers", "create secret tls bank-operator", "spare", "bank-governance", "agents", "drill"):
         assert step in printed
+    assert printed.index("subjectAltNames") < printed.index("apply -k")
     assert "outOfService" not in Path("bank/network.yaml").read_text()
 
 
@@ -72,6 +73,7 @@ def test_contradiction_is_refused_before_anything_is_written(arguments, cause, c
 @pytest.mark.parametrize(
     ("options", "warning"),
     [
+        (["--dev"], "omit --dev"),
         (["--nodes=1"], "at least three nodes"),
         (["--nodes=2"], "at least three nodes"),
         (["--recovery-threshold=1"], "acceptMinorityThreshold"),
@@ -79,7 +81,7 @@ def test_contradiction_is_refused_before_anything_is_written(arguments, cause, c
         (["--constitution=votes.js"], "a drain waits for the members"),
     ],
 )
-def test_choice_that_can_need_a_manual_step_gets_a_warning(options, warning, capsys):
+def test_risky_choice_gets_a_warning(options, warning, capsys):
     Path("votes.js").write_text(voting_rules.constitution("yes * 2 > voters", "!data?.is_operator") + APPLY)
     assert run([*UNATTENDED, *options]) == Exit.DONE
     assert warning in " ".join(capsys.readouterr().err.split())

@@ -28,7 +28,7 @@ from ccf_operator.cli.new_network import applying
 from ccf_operator.cli.new_network.blueprint import MANIFEST, Blueprint, network_manifest
 from ccf_operator.cli.new_network.directory import with_keys, write_directory
 from ccf_operator.cli.new_network.options import NetworkOptions, read_blueprint
-from ccf_operator.cli.new_network.unattended import Unattended, find_obstacles, remaining_steps
+from ccf_operator.cli.new_network.unattended import Unattended, exposure_step, find_obstacles, remaining_steps
 from ccf_operator.cli.sessions.record_files import forget_record
 from ccf_operator.cli.sessions.service_record import warning_if_not_recorded
 from ccf_operator.model.command_lines import kubectl_command, plugin_command
@@ -52,8 +52,6 @@ async def init(kubectl: Kubectl, name: NewName, options: NetworkOptions, unatten
     blueprint = await _write_files(out, Target(kubectl, name), checked, directory)
     if not options.dev and requested.threshold == requested.shares:
         warn("If one member loses a key, you cannot recover the service. Use more members than the threshold.")
-    for obstacle in find_obstacles(requested) if unattended else ():
-        warn(obstacle)
     if kubectl.namespace is not None:
         command = kubectl_command("create", "namespace", kubectl.namespace)
         _suggest(out, "Create the namespace, unless it exists:", command)
@@ -63,9 +61,12 @@ async def init(kubectl: Kubectl, name: NewName, options: NetworkOptions, unatten
         create_secret = ("create", "secret", "tls", secret, f"--cert={pair.public}", f"--key={pair.private}")
         _suggest(
             out,
-            f"Add the Secret {secret} to the operator's chart value operatorMembers, and create it:",
+            f"Add the Secret {secret} to the operator's chart value operatorMembers, as "
+            "docs/operate/operator-member.md shows, and create it:",
             kubectl_command(*create_secret),
         )
+    if unattended:
+        _suggest(out, exposure_step(requested))
     _suggest(
         out,
         f"Review {directory / MANIFEST}. Then check it, apply it, and see what the members must do:",
@@ -77,8 +78,10 @@ async def init(kubectl: Kubectl, name: NewName, options: NetworkOptions, unatten
         _suggest_member(out, name, generated[0])
     if unattended:
         out.print("\nThese steps remain before the network runs without an administrator:")
-        for number, step in enumerate(remaining_steps(requested), 1):
+        for number, step in enumerate(remaining_steps(), 1):
             out.print(Text(f"  {number}. {step}"), soft_wrap=True)
+        for obstacle in find_obstacles(requested):
+            warn(obstacle)
 
 
 @on_cluster

@@ -43,12 +43,17 @@ def refuse_contradictions(blueprint: Blueprint) -> None:
 
 
 def find_obstacles(blueprint: Blueprint) -> list[str]:
-    """Return a warning for each choice with which the network can still need a manual step."""
+    """Return a warning for each choice with which the network can need a manual step or lose more data."""
     obstacles = []
     if majority(blueprint.nodes) == blueprint.nodes:
         obstacles.append(
             f"With {counted(blueprint.nodes, 'node')}, every failure stops the service, and a node that hangs can "
             "need an administrator. Use at least three nodes."
+        )
+    if blueprint.is_development:
+        obstacles.append(
+            "With --dev, the network has Periodic durability, so a power cut can lose the last commits without an "
+            "approval. For production, omit --dev."
         )
     if blueprint.threshold < majority(blueprint.shares):
         obstacles.append(
@@ -63,13 +68,19 @@ def find_obstacles(blueprint: Blueprint) -> list[str]:
     return obstacles
 
 
-def remaining_steps(blueprint: Blueprint) -> list[str]:
-    """Return what an unattended network needs besides its files and the operator member's Secret."""
-    governance = names.governance_service(blueprint.name)
+def exposure_step(blueprint: Blueprint) -> str:
+    """Return the step that comes before the first apply, because a later change of the names replaces every node."""
+    return (
+        "Set spec.services.governance and spec.certificates.subjectAltNames, so that the members can reach the Service "
+        f"{names.governance_service(blueprint.name)} from outside the cluster. For clients outside the cluster, also "
+        "set spec.services.client and add its name. See docs/operate/expose-a-network.md."
+    )
+
+
+def remaining_steps() -> list[str]:
+    """Return what an unattended network needs after you have applied it."""
     return [
         "Keep a spare Kubernetes node. A drain starts the replacement there. See docs/operate/drain-nodes.md.",
-        f"Before you apply, set spec.services.governance and spec.certificates.subjectAltNames, so that the members "
-        f"can reach the Service {governance} from outside the cluster. See docs/operate/expose-a-network.md.",
         "Ask the members to run agents in Act mode. Until enough do, every recovery waits for the members. See "
         "docs/operate/run-a-member-agent.md.",
         "Make clients fetch the service certificate again after a TLS failure, because every recovery changes it. See "

@@ -2,7 +2,8 @@
 
 It needs Python 3.11, httpx and cryptography. Copy it and adapt it. It is not a stable interface.
 
-    async with FollowingClient("https://bank.default.svc:8080", from_config_map("bank")) as client:
+    user = Path("dave_cert.pem"), Path("dave_privk.pem")
+    async with FollowingClient("https://bank.default.svc:8080", from_config_map("bank"), user) as client:
         response = await client.request("POST", "/app/journal", json={"key": "hello", "value": "world"})
         response.raise_for_status()
         outcome = await client.wait_for_commit(response)
@@ -120,6 +121,8 @@ class FollowingClient:
     """Each has one connection, so that closing it interrupts no other request."""
 
     async def __aenter__(self) -> Self:
+        for file in self.user or ():
+            file.read_bytes()  # A missing file would otherwise look like an outage.
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -255,7 +258,10 @@ def _outcome(tx_id: str, status: str, writer: Service, reporter: Service) -> Out
 
 async def _download(url: httpx.URL, tls: ssl.SSLContext, headers: dict[str, str]) -> httpx.Response:
     async with httpx.AsyncClient(verify=tls, timeout=5, trust_env=False) as connection:
-        return (await connection.get(url, headers=headers)).raise_for_status()
+        response = await connection.get(url, headers=headers)
+    if not response.is_success:
+        raise ValueError(f"{url} responded with status {response.status_code}: {response.text[:200]}")
+    return response
 
 
 def _key(certificate: str) -> bytes:

@@ -374,7 +374,7 @@ async def test_config_map_is_read_with_the_example_role_and_the_current_token(tm
         monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "127.0.0.1")
         monkeypatch.setenv("KUBERNETES_SERVICE_PORT", str(runner.addresses[0][1]))
         fetch = following.from_config_map("bank")
-        with pytest.raises(httpx.HTTPStatusError, match="401"):
+        with pytest.raises(ValueError, match="401"):
             await fetch()
         (tmp_path / "token").write_text("new\n")
         assert await fetch() == current

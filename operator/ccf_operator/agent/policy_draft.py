@@ -70,7 +70,7 @@ async def _read_service(url: str, known_key: str | None) -> str:
         if known_key not in (None, key):
             raise Untrusted(f"the service has the key {key}, but --service-cert has the key {known_key}")
         if connection.summary.status != ServiceState.OPEN:
-            raise Incomplete("the service is not open, so its members have not accepted its nodes")
+            raise Incomplete("the service is not open. Run this command after the members open it")
         policy = draft(await reading.read_nodes(connection), connection.node_id, datetime.now(UTC))
     source = "It matches --service-cert." if known_key else "Taken on trust: this key. Compare it with other members."
     return f"# Drafted from {connection.url}, whose service has the key\n# {key}\n# {source}\n\n{policy}"

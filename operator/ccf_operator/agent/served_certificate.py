@@ -45,7 +45,7 @@ def judge(last: Judgement | None, decision: Decision, observation: Observation) 
 def served_identity(mode: Mode, judgement: Judgement | None, stored: Witnessed) -> Identity | Withheld:
     """Return the identity whose certificate clients get. `stored` is the record that is on the disk."""
     if mode is not Mode.OBSERVE:
-        return Withheld.ACT_MODE  # so that nobody has a reason to expose an agent that holds keys
+        return Withheld.ACT_MODE  # so that a member has no reason to expose an agent that holds keys
     if judgement is None:
         return Withheld.NOT_VERIFIED
     if not judgement.is_accepted:

@@ -118,14 +118,7 @@ def read_blueprint(name: str, namespace: str | None, options: NetworkOptions, *,
         raise Failure(Exit.USAGE, f"{name!r} is not a valid network name.", "Start the name with a letter.")
     if namespace is not None:
         _check_name(namespace, "namespace")
-    # Keys are reused by name. The prefix keeps development keys out of a production network with the same name.
-    prefix = "dev-" if options.dev else ""
-    members = [_read_member(text) for text in options.members or [f"{prefix}member"]]
-    if (options.dev or unattended) if options.operator_member is None else options.operator_member:
-        members.append(InitialMember(f"{prefix}operator", encryption_key=None, is_operator=True))
-    [(commonest, count)] = Counter(member.name for member in members).most_common(1)
-    if count > 1:
-        raise Failure(Exit.USAGE, f"More than one member is named {commonest}.", "Give each member its own name.")
+    members = _read_members(options, unattended=unattended)
     requested = constitution = read_constitution(options.constitution or ())
     written = [(options.directory or Path(name)) / "constitution" / file for file in requested]
     if not options.constitution and all(map(os.path.isfile, written)):  # Another release may have written them.
@@ -168,6 +161,18 @@ def check_blueprint(blueprint: Blueprint) -> None:
     spec = spec.model_copy(update={"members": [member for member in spec.members if member.name in complete]})
     if problems := resolve(spec, blueprint.config_maps).problems:
         raise Failure(Exit.USAGE, " ".join(problems), "Correct the files of --member and --constitution.")
+
+
+def _read_members(options: NetworkOptions, *, unattended: bool) -> list[InitialMember]:
+    # Keys are reused by name. The prefix keeps development keys out of a production network with the same name.
+    prefix = "dev-" if options.dev else ""
+    members = [_read_member(text) for text in options.members or [f"{prefix}member"]]
+    if (options.dev or unattended) if options.operator_member is None else options.operator_member:
+        members.append(InitialMember(f"{prefix}operator", encryption_key=None, is_operator=True))
+    [(commonest, count)] = Counter(member.name for member in members).most_common(1)
+    if count > 1:
+        raise Failure(Exit.USAGE, f"More than one member is named {commonest}.", "Give each member its own name.")
+    return members
 
 
 def _read_member(text: str) -> InitialMember:

@@ -6,43 +6,15 @@ import json
 from pathlib import Path
 
 import pytest
-import yaml
 
 import voting_rules
-from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.cli.app import run
 from ccf_operator.cli.arguments.key_files import ensure_encryption_key, ensure_signing_key, key_directory
 from ccf_operator.cli.errors import Exit
 from ccf_operator.cli.governance.proposal_file import read_proposal
-from ccf_operator.domain.spec_references import resolve
 from released_checkouts import unpack
-from unit.cli.kubectl_stub import stub
-
-INIT = ["init", "bank", "--image", "registry.example/app:1"]
-CREATE = ["create", *INIT[1:], "-n", "prod"]
-
-
-@pytest.fixture(autouse=True)
-def kubectl(tmp_path, tmp_path_factory, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path / "config"))
-    created = stub(tmp_path_factory.mktemp("kubectl"))
-    monkeypatch.setenv("KUBECTL", created.program)
-    return created
-
-
-def files(directory="."):
-    return {path: path.read_bytes() for path in Path(directory).rglob("*") if path.is_file()}
-
-
-def written_network():
-    """Return the spec in the directory, and what the operator reads from the generated ConfigMaps."""
-    spec = CCFNetworkSpec.model_validate(yaml.safe_load(Path("bank/network.yaml").read_text())["spec"])
-    config_maps = {
-        one["name"]: {Path(file).name: Path("bank", file).read_text() for file in one["files"]}
-        for one in yaml.safe_load(Path("bank/kustomization.yaml").read_text())["configMapGenerator"]
-    }
-    return spec, resolve(spec, config_maps)
+from unit.cli.new_networks import CREATE, INIT, admit_dry_runs, files, written_network
+from unit.cli.new_networks import kubectl as kubectl
 
 
 def test_directory_has_safe_settings_and_no_private_key():
@@ -247,11 +219,6 @@ def test_damaged_key_of_one_member_is_refused_before_another_gets_a_key():
     before = files()
     assert run([*INIT, "--member=a", "--member=b"]) == Exit.USAGE
     assert files() == before
-
-
-def admit_dry_runs(kubectl):
-    kubectl.put("namespace", {"metadata": {"name": "prod"}})
-    (kubectl.root / "admits").touch()
 
 
 @pytest.mark.parametrize("edit", ["", "// changed"])

@@ -15,7 +15,8 @@ import voting_rules
 from ccf_operator.cli.app import run
 from ccf_operator.cli.errors import Exit
 from released_checkouts import unpack
-from unit.cli.test_init import CREATE, INIT, admit_dry_runs, files, kubectl, written_network  # noqa: F401
+from unit.cli.new_networks import CREATE, INIT, admit_dry_runs, files, written_network
+from unit.cli.new_networks import kubectl as kubectl
 
 UNATTENDED = [*INIT, "--unattended", "--member=a", "--member=b", "--member=c"]
 APPLY = "export function apply(proposal, id) {}"
@@ -102,7 +103,7 @@ def released_plugin(tmp_path_factory):
     ],
     ids=" ".join,
 )
-def test_command_without_the_option_writes_the_bytes_of_release_0_5(command, released_plugin, kubectl):  # noqa: F811
+def test_command_without_the_option_writes_the_bytes_of_release_0_5(command, released_plugin, kubectl):
     admit_dry_runs(kubectl)
     script = "import sys, ccf_operator.cli.app as app; print(app.__file__); app.run(sys.argv[1:])"
     environment = os.environ | {"PYTHONPATH": str(released_plugin)}

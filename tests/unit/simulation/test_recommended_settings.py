@@ -11,8 +11,7 @@ from ccf_operator.api.spec import Recovery
 from ccf_operator.cli.new_network.blueprint import Blueprint, InitialMember, network_manifest
 from pages import blocks
 from unit.simulation.scenarios import has_winner, opened
-from unit.simulation.test_standing_approval import destroy, let_survivor_lag
-from unit.simulation.unattended_recovery import wait_for_choice
+from unit.simulation.unattended_recovery import destroy, let_survivor_lag, wait_for_choice
 
 PAGE = "operate/unattended-recovery.md"
 

@@ -16,7 +16,7 @@ from ccf_operator.domain.presentation.measurements import measure
 from ccf_operator.domain.steady_state import steady_network
 from unit.simulation.history import History
 from unit.simulation.scenarios import has_winner, opened, reconcile_until
-from unit.simulation.unattended_recovery import assert_reopens, wait_for_choice
+from unit.simulation.unattended_recovery import assert_reopens, destroy, let_survivor_lag, wait_for_choice
 
 ALL_VERIFIED = {"allVolumesVerified": True}
 OUT_OF_SERVICE = {"outOfService": {"rpo": "5m"}}
@@ -45,29 +45,11 @@ def reboot(history: History, *hosts: str, unsynced: int = 0) -> None:
         history.cluster.power_on(host)
 
 
-def destroy(history: History, *hosts: str, tainted_after: float = 60) -> None:
-    for host in hosts:
-        history.cluster.power_off(host)
-    history.reconcile()
-    history.pass_time(tainted_after)
-    for host in hosts:
-        history.cluster.declare_host_lost(host, deleted=False, lingers=False)
-
-
 def assert_refused(history: History, why: str) -> None:
     wait_for_choice(history)
     assert not has_winner(history)
     assert "The standing approval does not apply." in history.status.message
     assert why in history.status.message
-
-
-def let_survivor_lag(history: History) -> None:
-    """Commit transactions on m0 and m1 alone, which the operator does not see."""
-    leader, survivor = history.leader(), next(pod for pod in history.processes() if pod.machine == "m2")
-    assert leader is not survivor.process
-    survivor.process.slow = True
-    history.write()
-    history.write()
 
 
 # The approval applies

@@ -1,4 +1,4 @@
-"""Checks of a recovery that needs no administrator."""
+"""Faults and checks of a recovery that needs no administrator."""
 
 from __future__ import annotations
 
@@ -6,6 +6,24 @@ from ccf_operator.api.attempt_status import AttemptPhase, StandingCase
 from ccf_operator.api.reasons import Reason
 from unit.simulation.history import History
 from unit.simulation.scenarios import assert_healthy_without_loss, has_winner, reconcile_until
+
+
+def destroy(history: History, *hosts: str, tainted_after: float = 60) -> None:
+    for host in hosts:
+        history.cluster.power_off(host)
+    history.reconcile()
+    history.pass_time(tainted_after)
+    for host in hosts:
+        history.cluster.declare_host_lost(host, deleted=False, lingers=False)
+
+
+def let_survivor_lag(history: History) -> None:
+    """Commit transactions on m0 and m1 alone, which the operator does not see."""
+    leader, survivor = history.leader(), next(pod for pod in history.processes() if pod.machine == "m2")
+    assert leader is not survivor.process
+    survivor.process.slow = True
+    history.write()
+    history.write()
 
 
 def wait_for_choice(history: History) -> None:

@@ -152,11 +152,11 @@ _CAPABILITIES = """
 During an upgrade, a scale-down or a drain, the operator stops a node only after the node is retired. A retiring primary
 hands over to a successor (CCF facts §7.2), so no signal is needed. CCF's `ignore_first_sigterm` helps only if the
 primary's pod is evicted or deleted before the node is retired. You can [enable it](../operate/drain-nodes.md) with
-`spec.ignoreFirstSigterm`. It is disabled by default for two reasons:
+`spec.ignoreFirstSigterm`, as `init --unattended` does. It is disabled by default for two reasons:
 
 - When CCF runs as process 1, it then ignores every later SIGTERM, including the kubelet's, and exits on SIGHUP (§10).
   The image needs a shell to send that signal. Without a shell, each node takes its entire grace period to exit, which
-  delays a recovery.
+  delays a recovery. A [drill](../operate/run-a-drill.md) detects this.
 - A node that has not started consensus yet crashes on the first SIGTERM (§14.6). An example is a joining node that is
   waiting to be trusted.
 

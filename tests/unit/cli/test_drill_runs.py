@@ -11,19 +11,17 @@ from ccf_operator.cli.app import run
 from ccf_operator.cli.drill.exercises import Exercises
 from ccf_operator.cli.drill.original_checks import describe_skipped, judge_findings
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.preflight.checklist import Checklist
 from ccf_operator.cli.preflight.findings import Finding, Result
 from ccf_operator.model import labels
 from unit.cli.drill_cluster import cluster as cluster
 from unit.cli.drill_cluster import related
+from unit.cli.drill_runs import READY, RECOVERED, RUNNING, SPEC, TIME, condition, failed
+from unit.cli.drill_runs import bank as bank
+from unit.cli.drill_runs import check_cluster as check_cluster
+from unit.cli.drill_runs import drill as drill
 
-TIME = "2026-01-02T00:00:00Z"
-SPEC = {"nodes": 3, "image": "ccf:7", "storage": {"size": "500Gi"}}
-MARK = {"txID": "2.90", "service": "a", "seenAt": TIME}
-RUNNING = {"phase": "Running", "service": {"publicKey": "a"}, "highWaterMark": MARK}
 RECOVERING = RUNNING | {"phase": "Recovering", "start": {"token": "t", "attempt": 1, "decision": "d", "at": TIME}}
 STUCK = RECOVERING | {"requiredAction": {"kind": "RemoveObstacle", "actor": "Person"}}
-RECOVERED = {"restoreDrill": {"result": "Recovered", "txID": "2.90", "serviceKey": "a", "firstServiceKey": "a"}}
 SNAPSHOT = related("CCFBackup", {"volumeSnapshot": {}}, "disk", txID="2.90", completedAt=TIME)
 OFF_SITE = related("CCFBackup", txID="2.80", completedAt=TIME)
 
@@ -32,57 +30,10 @@ def obstacle(source, reason, message=""):
     return {"obstacles": [{"source": source, "object": "Pod p", "reason": reason, "message": message, "since": TIME}]}
 
 
-def condition(kind, reason, status="True"):
-    return {"conditions": [{"type": kind, "status": status, "reason": reason, "lastTransitionTime": TIME}]}
-
-
-READY = condition("Ready", "Serving")
 NO_CPU = obstacle("Scheduler", "Unschedulable", "0/3 nodes are available: 3 Insufficient cpu.")
 NO_ZONE = obstacle(
     "Scheduler", "Unschedulable", "0/3 nodes are available: 3 node(s) had volume node affinity conflict."
 )
-
-
-@pytest.fixture
-def check_cluster(monkeypatch):
-    check = AsyncMock(return_value="")
-    for module in ("plan", "exercises"):
-        monkeypatch.setattr(f"ccf_operator.cli.drill.{module}.check_cluster", check)
-    return check
-
-
-@pytest.fixture
-def bank(cluster, check_cluster, monkeypatch, tmp_path):
-    """The original. Dry runs pass, and the steps that need CCF do nothing."""
-    monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("ccf_operator.cli.cluster.waiting.POLL_SECONDS", 0)
-    monkeypatch.setattr("ccf_operator.cli.drill.exercises.LOOK_SECONDS", 0)
-    monkeypatch.setattr("ccf_operator.cli.drill.run.collect_report", AsyncMock(return_value={}))
-    monkeypatch.setattr(Checklist, "run", AsyncMock(return_value=[]))
-    for step in ("_verify", "lose", "store"):
-        monkeypatch.setattr(Exercises, step, AsyncMock(return_value=""))
-    cluster.add("ccfnetwork", "bank", spec=SPEC, status=RUNNING)
-    cluster.operator = lambda network: RECOVERED if "restoreDrill" in network["spec"] else READY
-    return cluster.objects["ccfnetwork", "bank"]
-
-
-@pytest.fixture
-def drill(cluster, bank, capsys):
-    """A function that runs a drill, asserts its exit code and its cleanup, and returns its result."""
-
-    def run_drill(expected, *words):
-        before = cluster.names("ccfnetwork")
-        code = run(["drill", "bank", "--namespace=prod", "--yes", "--output=json", "--timeout=5", *words])
-        printed = capsys.readouterr()
-        assert code == expected, printed.err
-        assert (cluster.names("ccfnetwork"), cluster.names("configmap")) == (before, set())
-        return json.loads(printed.out)
-
-    return run_drill
-
-
-def failed(result):
-    return [step["id"] for step in result["steps"] if step["result"] == "failure"]
 
 
 @pytest.mark.parametrize(

@@ -12,10 +12,10 @@ from ccf_operator.cli.drill.exercises import Exercises
 from ccf_operator.cli.drill.stop_hook import judge_stops
 from ccf_operator.cli.errors import Exit, Failure
 from unit.cli.drill_cluster import cluster as cluster
-from unit.cli.test_drill_runs import READY, SPEC, TIME, failed
-from unit.cli.test_drill_runs import bank as bank
-from unit.cli.test_drill_runs import check_cluster as check_cluster
-from unit.cli.test_drill_runs import drill as drill
+from unit.cli.drill_runs import READY, SPEC, TIME, failed
+from unit.cli.drill_runs import bank as bank
+from unit.cli.drill_runs import check_cluster as check_cluster
+from unit.cli.drill_runs import drill as drill
 
 LOSE = Exercises.lose
 HOOKED = {"spec": {"containers": [{"name": "ccf", "lifecycle": {"preStop": {}}}]}}

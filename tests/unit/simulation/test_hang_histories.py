@@ -20,6 +20,10 @@ def test_network_with_random_hangs_heals_or_names_a_step_that_works(seed):
     assert replay(script_of(seed))
 
 
+def test_hung_node_gets_no_clients_back_when_it_is_the_last_that_counts_as_serving():
+    assert replay(script_of(31309))
+
+
 @pytest.mark.parametrize(
     ("steps", "counted"),
     [

@@ -14,6 +14,7 @@ from datetime import timedelta
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.unresponsive import gave_no_response
+from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.quorum.service import ServiceView, view_recorded_service
 from ccf_operator.model import labels
 
@@ -31,8 +32,9 @@ def nodes_for_clients(context: ReadOnlyContext) -> set[str]:
     view = view_recorded_service(context)
     able = [record for record in context.status.live_nodes() if record.serves_complete_ledger and record.stop is None]
     responsive = [it for it in able if not seems_hung(context, view, it, is_selected=_has_clients(context, it))]
-    # If the labels are removed while the operator is cut off, every node seems to hang.
-    return {record.name for record in responsive or able}
+    # This rule never removes a majority. If all of one seems to hang, the operator is cut off and the labels were lost.
+    has_lost_labels = not responsive and len(able) >= majority(context.spec.nodes)
+    return {record.name for record in (able if has_lost_labels else responsive)}
 
 
 def seems_hung(context: ReadOnlyContext, view: ServiceView, record: NodeRecord, *, is_selected: bool) -> bool:

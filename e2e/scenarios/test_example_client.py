@@ -33,8 +33,11 @@ def test_clients_continue_after_a_drain_and_a_majority_crash_without_a_manual_st
             measured(f"longest gap in {event.__name__}", f"{inside.longest_gap(began):.1f} s")
             if event is drain_primary:
                 assert bank.status()["recoveries"] == 0
-                # The handover itself can refuse a write. Without it, writes would wait for the stopped primary.
-                assert {"504", "ReadTimeout"}.isdisjoint(inside.failures(began))
+                # The handover itself can refuse a write. Without it, writes fail or wait until the next election.
+                failures = inside.failures(began)
+                measured("failed new connections in the drain", failures)
+                assert not any(failure.startswith(("504", "ReadTimeout")) for failure in failures), failures
+                assert len(failures) <= 2, failures
 
         bank.client.committed += [*inside.committed(), *outside.committed()]
     assert [past.get("approval") for past in bank.status()["history"]] == [None]

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from datetime import datetime
 
-from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage, Deferral
+from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import NodeRecord, StopReason
 from ccf_operator.ccf.node_responses import NodeAnswers
@@ -32,6 +32,7 @@ from ccf_operator.domain.recovery.deferral import has_lost_second_copy, judge_de
 from ccf_operator.domain.recovery.fencing import is_machine_down, why_claim_differs
 from ccf_operator.domain.recovery.results import Deadlines, Judgement
 from ccf_operator.domain.sentences import join_sentences
+from ccf_operator.domain.steps import candidate_changes
 
 
 def retry_corrected_candidates(draft: Draft) -> None:
@@ -51,11 +52,7 @@ def retry_corrected_candidates(draft: Draft) -> None:
             continue
         if record is not None:
             draft.stop_node(record, StopReason.REPLACED)
-        _detach_node(candidate)
-        candidate.tries = candidate.unstarted = 0
-        candidate.aborts, candidate.spec_digest, candidate.retry_at = None, None, draft.now
-        candidate.result, candidate.stage = CandidateResult.UNREACHABLE, CandidateStage.DONE
-        candidate.detail = "The operator recreates the node from the changed spec."
+        candidate_changes.restart(candidate, "The operator recreates the node from the changed spec.", draft.now)
 
 
 def gather_results(draft: Draft) -> None:
@@ -66,11 +63,8 @@ def gather_results(draft: Draft) -> None:
         else:
             gather_result(draft, candidate, record)
     for candidate in draft.attempt.candidates:
-        if has_lost_second_copy(draft, candidate):  # It counts as recovered again after its comparison.
-            candidate.deferral = Deferral.NO_SECOND_COPY
-            candidate.result = None
-            candidate.stage = CandidateStage.READING
-            candidate.progress_at = draft.now
+        if has_lost_second_copy(draft, candidate):
+            candidate_changes.await_comparison(candidate, draft.now)
 
 
 def _yield_to_writers(draft: Draft, candidate: Candidate, record: NodeRecord) -> None:
@@ -102,8 +96,7 @@ def _yield_to_writers(draft: Draft, candidate: Candidate, record: NodeRecord) ->
             )
         )
     record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, evidence))
-    candidate.retry_at = None
-    _detach_node(candidate)
+    candidate_changes.detach_node(candidate, retry_at=None)
     draft.stop_node(record, StopReason.ENDED)
 
 
@@ -111,7 +104,7 @@ def gather_result(draft: Draft, candidate: Candidate, record: NodeRecord) -> Non
     """Record what a candidate's node shows, and stop the node if it cannot produce a result."""
     if (why := candidates.why_never_schedulable(draft, candidate, record)) is not None:
         record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, why))
-        _detach_node(candidate)
+        candidate_changes.detach_node(candidate, retry_at=None)
         draft.stop_node(record, StopReason.ENDED)
         return
     found = candidates.with_connection_failure(record, _update_and_judge(draft, candidate, record), draft.now)
@@ -128,8 +121,7 @@ def gather_result(draft: Draft, candidate: Candidate, record: NodeRecord) -> Non
         why = join_sentences(f"Node {record.name} did not start: {describe_state(record.state)}")
         record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, why))
         candidate.unstarted += 1
-        candidate.retry_at = draft.now
-        _detach_node(candidate)
+        candidate_changes.detach_node(candidate, retry_at=draft.now)
         draft.stop_node(record, StopReason.NOT_STARTED)
 
 
@@ -181,7 +173,8 @@ def update_candidate(
     if candidate.stage is CandidateStage.REFUSED and refused is None:
         candidate.created_at = now
     is_refused = refused is not None and (pod is None or pod.has_finished_staging or pod.is_gated)
-    candidate.stage = CandidateStage.REFUSED if is_refused else results.stage_of(candidate, record)
+    stage = CandidateStage.REFUSED if is_refused else results.stage_of(candidate, record)
+    candidate_changes.enter_stage(candidate, stage)
     candidate.read = record.staged
     candidate.aborts = results.count_aborts(candidate.aborts, record.ended)
     report = results.stage_report(pod)
@@ -201,10 +194,7 @@ def update_candidate(
 
 def record_result(draft: Draft, candidate: Candidate, found: Judgement) -> None:
     """Record a candidate's result and add an event for it."""
-    candidate.result, candidate.detail, candidate.stage = found.result, found.detail or None, CandidateStage.DONE
-    candidate.out_of_memory, candidate.missing_bytes = found.out_of_memory, found.missing_bytes
-    candidate.tx_id, candidate.create_tx_id = found.tx_id, found.create_tx_id
-    candidate.service_certificate, candidate.service_key = found.service_certificate, found.service_key
+    candidate_changes.finish(candidate, found)
     what = f"Its ledger ends at transaction {candidate.tx_id}." if candidate.tx_id else candidate.detail
     message = join_sentences(
         f"In recovery attempt {draft.attempt.number}, the result for volume {candidate.volume} is "
@@ -225,8 +215,7 @@ def skip_if_refused(draft: Draft, candidate: Candidate) -> None:
         return
     why = f"The API server refused to create the pod ({refused.reason}). The other volumes hold all committed data."
     record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, why))
-    candidate.retry_at = draft.now + candidates.RETRY_AFTER
-    _detach_node(candidate)
+    candidate_changes.detach_node(candidate, retry_at=draft.now + candidates.RETRY_AFTER)
     draft.stop_node(record, StopReason.NOT_STARTED)
 
 
@@ -240,13 +229,6 @@ def _retry_later(
 ) -> None:
     """Stop a node that failed for a reason other than its ledger, and schedule the next try."""
     candidate.tries += 1
-    candidate.retry_at = draft.now + candidates.retry_delay(candidate, immediately=immediately)
-    _detach_node(candidate)
+    delay = candidates.retry_delay(candidate, immediately=immediately)
+    candidate_changes.detach_node(candidate, retry_at=draft.now + delay)
     draft.stop_node(record, why)
-
-
-def _detach_node(candidate: Candidate) -> None:
-    """Forget a candidate's node and its progress, so that another node can be planned."""
-    candidate.node = candidate.generation = None
-    candidate.started_at = candidate.progress_at = candidate.silent_since = candidate.read = None
-    candidate.progress = 0

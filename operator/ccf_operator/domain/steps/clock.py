@@ -15,6 +15,7 @@ from ccf_operator.domain.clock.future_times import roles_in_future, without_futu
 from ccf_operator.domain.clock.time_fields import TimeRole
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.recovery.candidates import RETRY_AFTER, retry_delay
+from ccf_operator.domain.steps import candidate_changes
 from ccf_operator.model.clock_skew import OWN_SKEW, is_in_future
 
 
@@ -67,4 +68,4 @@ def _follow_planned_time(record: NodeRecord, previous: datetime) -> None:
 def _limit_retry_delay(candidate: Candidate, now: datetime) -> None:
     latest = now + max(RETRY_AFTER, retry_delay(candidate, immediately=False))
     if is_in_future(candidate.retry_at, latest, OWN_SKEW):
-        candidate.retry_at = latest
+        candidate_changes.retry_sooner(candidate, latest)

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import assert_never
 
-from ccf_operator.api.attempt_status import ArchiveClaimState, CandidateResult, CandidateStage
+from ccf_operator.api.attempt_status import ArchiveClaimState
 from ccf_operator.api.decision import DecisionState
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import StopReason
@@ -29,7 +29,7 @@ from ccf_operator.domain.effects import AnswerDecision
 from ccf_operator.domain.nodes.join_interface import wanted_network_policy
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.phase.facts import Facts
-from ccf_operator.domain.steps import attempt_lifecycle
+from ccf_operator.domain.steps import attempt_lifecycle, candidate_changes
 from ccf_operator.domain.steps.site_change import change_site
 from ccf_operator.domain.steps.status_repair import write_adoption
 from ccf_operator.domain.steps.summary import write_summary
@@ -79,8 +79,7 @@ def _carry_out(draft: Draft, ruling: rulings.Ruling) -> None:
                 attempt.candidates.append(candidate)
             attempt.excluded.append(candidate.volume)
             attempt.pinned = attempt.pinned if attempt.pinned != candidate.volume else None
-            candidate.result, candidate.detail = CandidateResult.EXCLUDED, why
-            candidate.stage, candidate.retry_at = CandidateStage.DONE, None
+            candidate_changes.exclude(candidate, why)
             if (record := status.node(candidate.node or "")) is not None:
                 draft.stop_node(record, StopReason.EXCLUDED)
         case rulings.Pin(volume):

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage, VolumeSnapshotState
+from ccf_operator.api.attempt_status import Candidate, VolumeSnapshotState
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import Command, StopReason
 from ccf_operator.domain.draft import Draft
@@ -16,6 +16,7 @@ from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.recovery import fencing
 from ccf_operator.domain.recovery.volume_snapshots import updated_volume_snapshot
 from ccf_operator.domain.sentences import join_sentences
+from ccf_operator.domain.steps import candidate_changes
 
 
 def start_candidates(draft: Draft, loss: QuorumLoss) -> None:
@@ -52,8 +53,7 @@ def _start_candidate(draft: Draft, candidate: Candidate) -> None:
     candidate.volume_snapshot = snapshot
     draft.add(*requests)
     if snapshot is not None and snapshot.state is VolumeSnapshotState.PENDING:
-        # Clear a result from before the volume was fenced. No one should approve a loss that this volume can prevent.
-        candidate.result, candidate.detail, candidate.stage = None, None, CandidateStage.FENCING
+        candidate_changes.await_volume_snapshot(candidate)
         return
     volume = draft.status.volume(candidate.volume)
     if volume is None or not may_start_candidate(draft):
@@ -61,13 +61,8 @@ def _start_candidate(draft: Draft, candidate: Candidate) -> None:
     record = new_node(draft, volume, Command.RECOVER, draft.node_spec)
     record.attempt, record.service_certificate = draft.attempt.number, draft.attempt.base_certificate
     record.history = fencing.history_for_candidate(draft.status, draft.attempt, draft.spec, candidate)
-    candidate.node, candidate.generation, candidate.snapshot = record.name, record.generation, None
-    candidate.created_at, candidate.retry_at = draft.now, None
-    candidate.stage, candidate.read = CandidateStage.NOT_CREATED, None
-    candidate.compared = candidate.compared_at = None
-    candidate.spec_digest, record.tries = record.spec_digest, candidate.unstarted
-    if fencing.is_next_node_awaited(candidate):
-        candidate.result, candidate.detail = None, None
+    record.tries = candidate.unstarted
+    candidate_changes.attach_node(candidate, record, draft.now)
     draft.add_node(record, volume)
 
 
@@ -91,5 +86,4 @@ def _give_up(draft: Draft, candidate: Candidate, why: str) -> None:
                 warning=True,
             )
         )
-    candidate.result, candidate.detail, candidate.stage = CandidateResult.UNREACHABLE, why, CandidateStage.DONE
-    candidate.retry_at = None
+    candidate_changes.give_up(candidate, why)

@@ -181,6 +181,10 @@ def _history_of(seed):
     return check, script_of(check, seed)
 
 
+def play_seed(seed):
+    return play(*_history_of(seed))
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("first", type=int, help="the first seed, or the only seed, whose history is then printed")
@@ -190,7 +194,7 @@ def main() -> int:
     gc.freeze()
     gc.set_threshold(20_000)
     if arguments.end is not None:
-        return int(not search_seeds(range(arguments.first, arguments.end), lambda seed: play(*_history_of(seed))))
+        return int(not search_seeds(range(arguments.first, arguments.end), play_seed))
     check, script = _history_of(arguments.first)
     if arguments.shrink:
         script = shrink(script, partial(play, check))

@@ -103,8 +103,12 @@ def replay(script: Script) -> bool:
     return error is None
 
 
+def play_seed(seed: int) -> tuple[HangHistory, Exception | None]:
+    return play(script_of(seed))
+
+
 def search(seeds: range) -> bool:
-    return search_seeds(seeds, lambda seed: play(script_of(seed)))
+    return search_seeds(seeds, play_seed)
 
 
 def main() -> int:

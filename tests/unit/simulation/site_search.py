@@ -6,7 +6,7 @@ import argparse
 import gc
 import traceback
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, partial
 from random import Random
 
 from unit.simulation.events import Event, event_sequence
@@ -175,8 +175,12 @@ def replay(script: Script) -> bool:
     return error is None
 
 
+def play_seed(seed: int, *, is_truthful: bool = True) -> tuple[TwoSites, Exception | None]:
+    return play(script_of(seed, is_truthful=is_truthful))
+
+
 def search(seeds: range, *, is_truthful: bool) -> bool:
-    return search_seeds(seeds, lambda seed: play(script_of(seed, is_truthful=is_truthful)))
+    return search_seeds(seeds, partial(play_seed, is_truthful=is_truthful))
 
 
 def main() -> int:

@@ -231,7 +231,7 @@ def test_failed_node_is_replaced_if_the_spec_fails_without_its_new_sidecar(crash
     assert history.status.ready_nodes == "3/3"
 
 
-@pytest.mark.parametrize("image", [CRASHING_IMAGE, "ccf:mistyped"])
+@pytest.mark.parametrize("image", [CRASHING_IMAGE, "ccf:mistyped", "ccf:8"])
 def test_recovery_tries_a_needed_sidecar_with_the_previous_image(image: str) -> None:
     history = CrashingSettings(lambda spec: spec.env and not spec.pods.sidecars)
     kill(history)
@@ -240,6 +240,16 @@ def test_recovery_tries_a_needed_sidecar_with_the_previous_image(image: str) -> 
     wait(history, 40)
     recover_without_repairs(history)
     assert {(pod.image, *pod.sidecars) for pod in history.processes()} == {(IMAGE, "agent")}
+
+
+def test_recovery_tries_the_new_image_after_the_previous_one_fails_with_and_without_a_sidecar() -> None:
+    history = CrashingSettings(lambda spec: spec.image == IMAGE)
+    kill(history)
+    edit(history, image="ccf:8", ccfVersion="7.0.22")
+    set_sidecar(history, "agent")
+    wait(history, 40)
+    recover_without_repairs(history)
+    assert {(pod.image, *pod.sidecars) for pod in history.processes()} == {("ccf:8", "agent")}
 
 
 def test_repair_tries_a_needed_sidecar_with_the_previous_image() -> None:

@@ -36,7 +36,12 @@ from ccf_operator.domain.image_versions import refused_return
 from ccf_operator.domain.nodes.image_refusals import candidate_refusal, joiner_refusal
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.refused_secrets import refused_for_ccf, refused_for_nodes
-from ccf_operator.domain.rollout.fallback_failures import describe_failed_candidate, image_failure, settings_failure
+from ccf_operator.domain.rollout.fallback_failures import (
+    combined_failure,
+    describe_failed_candidate,
+    image_failure,
+    settings_failure,
+)
 from ccf_operator.domain.rollout.tried_revisions import (
     has_spec_image_joined,
     has_untried_sidecar,
@@ -109,9 +114,10 @@ def _earlier_image_without_untried_sidecars(context: ReadOnlyContext, parts: _Pa
         return None
     before = context.status.fallback
     has_moved_on = before is not None and before.settings == revision_settings(context.spec)
-    if has_moved_on or settings_failure(context, image, settings) is not None:
+    failure = combined_failure(context, image, settings)
+    if has_moved_on or failure is FallbackFailure.GIVES_UP:
         return None
-    return _fallback(context, image, settings, _objection(context), image_failure(context, image))
+    return _fallback(context, image, settings, _objection(context), failure)
 
 
 def _earlier_image_with_untried_sidecars(context: ReadOnlyContext, parts: _Parts) -> Fallback | None:
@@ -123,8 +129,7 @@ def _earlier_image_with_untried_sidecars(context: ReadOnlyContext, parts: _Parts
     if image is None or parts.reduced_settings is None:
         return None
     settings = revision_settings(context.spec)
-    failure = image_failure(context, image) or settings_failure(context, image, settings)
-    return _fallback(context, image, settings, _objection(context), failure)
+    return _fallback(context, image, settings, _objection(context), combined_failure(context, image, settings))
 
 
 def _earlier_image_only(context: ReadOnlyContext, parts: _Parts) -> Fallback | None:

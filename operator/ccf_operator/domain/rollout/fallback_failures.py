@@ -27,33 +27,49 @@ _FAILED_RESULTS = frozenset({CandidateResult.UNREACHABLE, CandidateResult.TIMED_
 
 
 def image_failure(context: ReadOnlyContext, runs: Revision) -> FallbackFailure | None:
-    """Return why the image of the fallback revision `runs` fails now or failed earlier, or None if it has not failed.
-
-    If the spec's image cannot be pulled either, the failure is cleared so that the operator alternates between the two
-    images, because a registry may recover.
-    """
-    requested = made_of(context.spec)
+    """Return why the image of the fallback revision `runs` fails now or failed earlier, whatever its settings were."""
     if _is_unavailable(context, runs):
         return FallbackFailure.IMAGE_UNAVAILABLE
     if describe_failed_candidate(context.status, runs) is not None:
         return FallbackFailure.GIVES_UP
+    return _failure_before_image_change(context, runs) or _remembered_failure(context, runs)
+
+
+def combined_failure(context: ReadOnlyContext, runs: Revision, settings: str) -> FallbackFailure | None:
+    """Return why the image of `runs` fails with these settings. Nodes that failed with other settings do not count."""
+    if _is_unavailable(context, runs):
+        return FallbackFailure.IMAGE_UNAVAILABLE
+    if (
+        failure := settings_failure(context, runs, settings) or _failure_before_image_change(context, runs)
+    ) is not None:
+        return failure
+    remembered = _remembered_failure(context, runs)
+    return remembered if remembered is FallbackFailure.IMAGE_UNAVAILABLE else None
+
+
+def _remembered_failure(context: ReadOnlyContext, runs: Revision) -> FallbackFailure | None:
+    """Return the stored failure of the fallback revision `runs`.
+
+    If the spec's image cannot be pulled either, the failure is cleared so that the operator alternates between the two
+    images, because a registry may recover.
+    """
     before = context.status.fallback
-    if (before is None or before.instead_of != requested) and (known := _failure_before_image_change(context, runs)):
-        return known
     if before is None or before.made_of != runs:
         return None
-    if before.failure is FallbackFailure.IMAGE_UNAVAILABLE and _is_unavailable(context, requested):
+    if before.failure is FallbackFailure.IMAGE_UNAVAILABLE and _is_unavailable(context, made_of(context.spec)):
         return None
     return before.failure
 
 
 def _failure_before_image_change(context: ReadOnlyContext, runs: Revision) -> FallbackFailure | None:
-    """Return how the fallback revision `runs` was failing when the spec's image changed, or None if it was not.
+    """Return how the fallback revision `runs` was failing if the spec's image has just changed, or else None.
 
     An administrator who changes the image after a quorum loss may do so because the previous image no longer works. The
     failure lets the operator try the new image instead of falling back.
     """
-    attempt = context.status.attempt
+    before, attempt = context.status.fallback, context.status.attempt
+    if before is not None and before.instead_of == made_of(context.spec):
+        return None
     if attempt is None:
         return FallbackFailure.GIVES_UP if context.status.quorum.verdict is Verdict.LOST else None
     if any(one.result in _FAILED_RESULTS for one in attempt.candidates):

@@ -30,6 +30,8 @@ def obstacle(source, reason, message=""):
     return {"obstacles": [{"source": source, "object": "Pod p", "reason": reason, "message": message, "since": TIME}]}
 
 
+COMMITS_NOTHING = condition("Ready", "CommitsStalled", "False")
+REFUSES_CONNECTIONS = condition("Ready", "ConnectionLimitReached", "False")
 NO_CPU = obstacle("Scheduler", "Unschedulable", "0/3 nodes are available: 3 Insufficient cpu.")
 NO_ZONE = obstacle(
     "Scheduler", "Unschedulable", "0/3 nodes are available: 3 node(s) had volume node affinity conflict."
@@ -42,7 +44,8 @@ NO_ZONE = obstacle(
         pytest.param(RUNNING, Exit.DONE, Exit.DONE, id="running"),
         pytest.param(RECOVERING, Exit.NOT_NOW, Exit.NOT_NOW, id="recovering"),
         pytest.param({"reason": "Restoring"}, Exit.NOT_NOW, Exit.NOT_NOW, id="restoring"),
-        pytest.param(RUNNING | {"reason": "CommitsStalled"}, Exit.CHECK_FAILED, Exit.DONE, id="commits nothing"),
+        pytest.param(RUNNING | COMMITS_NOTHING, Exit.CHECK_FAILED, Exit.DONE, id="commits nothing"),
+        pytest.param(RUNNING | REFUSES_CONNECTIONS, Exit.CHECK_FAILED, Exit.DONE, id="refuses connections"),
         pytest.param(condition("Recoverable", "VolumesMissing", "False"), Exit.CHECK_FAILED, Exit.DONE, id="no PVC"),
         pytest.param(STUCK | NO_ZONE, Exit.CHECK_FAILED, Exit.DONE, id="stuck"),
         pytest.param(STUCK | NO_CPU, Exit.NOT_NOW, Exit.NOT_NOW, id="lacks CPU"),

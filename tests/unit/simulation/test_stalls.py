@@ -11,6 +11,9 @@ from ccf_operator.api.ccf_settings import ClientInterface
 from ccf_operator.api.status import Phase
 from ccf_operator.ccf.node_responses import Sessions
 from ccf_operator.cli.cluster.waiting import is_serving
+from ccf_operator.cli.drill.original import is_down
+from ccf_operator.domain.draft import Draft
+from ccf_operator.domain.presentation.availability import has_outage
 from unit.simulation.governed import opened
 from unit.simulation.running_service import backups, living
 from unit.simulation.stalls import (
@@ -122,3 +125,11 @@ def test_advised_limit_rolls_out_without_failing_a_gitops_sync():
             break
         history.pass_time(2)
     assert old.isdisjoint(record.name for record in history.status.nodes if record.serving)
+
+
+@pytest.mark.parametrize("stalled", [with_full_nodes, with_stuck_backups])
+def test_drill_sees_each_stall_that_the_alert_sees(stalled):
+    history = stalled()
+    assert has_outage(Draft.of(history.observe()))
+    assert is_down(history.status)
+    assert not is_down(opened().status)

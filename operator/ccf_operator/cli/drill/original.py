@@ -12,6 +12,7 @@ from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, Object
 from ccf_operator.cli.cluster.network import from_objects
 from ccf_operator.cli.drill.locations import SNAPSHOT
+from ccf_operator.domain.presentation.availability import fails_clients_despite_quorum
 from ccf_operator.model import labels
 
 _RELATED = (labels.BACKUP_KIND, labels.SCHEDULE_KIND, labels.ARCHIVE_KIND)
@@ -99,7 +100,7 @@ def is_down(status: NetworkStatus) -> bool:
     """Return whether a network has stopped serving, as far as the operator can see."""
     if status.phase in (Phase.RECOVERING, Phase.AWAITING_MEMBERS, Phase.BLOCKED, Phase.DELETING):
         return True
-    if status.reason in (Reason.RESTORING, Reason.AWAITING_TAKEOVER, Reason.COMMITS_STALLED):
+    if status.reason in (Reason.RESTORING, Reason.AWAITING_TAKEOVER) or fails_clients_despite_quorum(status):
         return True
     return status.quorum.verdict in (Verdict.SUSPECTED, Verdict.LOST)
 

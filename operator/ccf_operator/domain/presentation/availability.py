@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from ccf_operator.api.node_status import NodeRecord, UnhealthyReason
 from ccf_operator.api.reasons import Reason
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.records import receives_traffic
 from ccf_operator.domain.presentation.conditions import ConditionType
@@ -38,6 +39,11 @@ def has_outage(context: ReadOnlyContext) -> bool:
     services = context.observation.services
     if services is not None and names.client_service(context.name) not in services:
         return True
+    return fails_clients_despite_quorum(status)
+
+
+def fails_clients_despite_quorum(status: NetworkStatus) -> bool:
+    """Return whether the Ready condition reports that the service commits nothing or refuses connections."""
     return any(
         condition.type == ConditionType.READY and condition.reason in _OUTAGE_REASONS for condition in status.conditions
     )

@@ -4956,7 +4956,7 @@ spec:
                             operator did not wait for it. That value is not stored, because older plugins reject it. When
                             the attempt has a winner, a candidate in the stage Done without a result is Surpassed.
                           type: string
-                          enum:
+                          enum: &id011
                           - Recovered
                           - Empty
                           - Damaged
@@ -5192,7 +5192,7 @@ spec:
                         type: string
                       standing:
                         type: string
-                        enum: &id011
+                        enum: &id012
                         - AllVolumesVerified
                         - OutOfService
                         - Other
@@ -6377,6 +6377,19 @@ spec:
                       type: object
                       additionalProperties:
                         type: string
+                    outcomes:
+                      description: Internal.
+                      type: object
+                      additionalProperties:
+                        type: object
+                        properties:
+                          result:
+                            description: Internal.
+                            type: string
+                            enum: *id011
+                          txID:
+                            description: Internal.
+                            type: string
                     approval:
                       type: object
                       properties:
@@ -6386,7 +6399,7 @@ spec:
                           type: string
                         standing:
                           type: string
-                          enum: *id011
+                          enum: *id012
                         token:
                           type: string
                         at:

@@ -17,6 +17,7 @@ from ccf_operator.api.service_status import (
     Configuration,
     QuorumEvidence,
 )
+from ccf_operator.model.txid import TxID
 
 
 class CandidateStage(StrEnum):
@@ -549,6 +550,15 @@ class AttemptCrash(StatusModel):
     )
 
 
+class CandidateOutcome(StatusModel):
+    """What a candidate of a finished attempt found."""
+
+    result: CandidateResult | None = Field(default=None, description="Result of the candidate, if it had one.")
+    tx_id: RecordedTxID | None = Field(
+        default=None, alias="txID", description="TxID up to which the ledger was recovered or verified."
+    )
+
+
 class AttemptSummary(StatusModel):
     """A summary of a finished attempt."""
 
@@ -573,6 +583,9 @@ class AttemptSummary(StatusModel):
     candidates: dict[str, str] = Field(
         default_factory=dict, description="Result and TxID of each candidate, by PVC name."
     )
+    outcomes: Internal[dict[str, CandidateOutcome] | None] = Field(
+        default=None, description="The content of `candidates` as values. Absent for attempts up to release 0.5.0."
+    )
     approval: Approval | None = Field(
         default=None, description="An administrator's approval of the possible data loss, if any."
     )
@@ -583,6 +596,23 @@ class AttemptSummary(StatusModel):
         default_factory=Timeline, description="Time at which each step of the attempt was completed."
     )
     ended_at: Moment = Field(description="Time when the attempt finished.")
+
+    def outcome(self, volume: str) -> CandidateOutcome | None:
+        """Return what the candidate on a volume found, or None if the volume had no candidate."""
+        if self.outcomes is not None:
+            return self.outcomes.get(volume)
+        text = self.candidates.get(volume)
+        return _read_earlier_outcome(text) if text is not None else None
+
+
+def _read_earlier_outcome(text: str) -> CandidateOutcome:
+    """Read the text that releases up to 0.5.0 stored: `<result> <TxID>`, `<result>: <detail>` or `no result`."""
+    first_word, _, rest = text.partition(" ")
+    result = next((known for known in CandidateResult if known == first_word.removesuffix(":")), None)
+    try:
+        return CandidateOutcome(result=result, tx_id=TxID.parse(rest))
+    except ValueError:
+        return CandidateOutcome(result=result)
 
 
 class Opening(StrEnum):

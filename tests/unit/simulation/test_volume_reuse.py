@@ -167,6 +167,7 @@ def test_volumes_of_the_previous_service_are_surplus_only_if_the_winner_is_known
     assert surplus(history)
     assert not {node.volume for node in failing}.intersection(surplus(history))
     check_surplus_claims(history)
+    history.status.history[0].outcomes = None
     for volume in history.status.volumes:
         volume.continued_by = None  # Release 0.3.0 did not record this, and gave every volume a candidate.
         history.status.history[0].candidates.setdefault(volume.name, "Surpassed")

@@ -11,7 +11,6 @@ from ccf_operator.api.attempt_status import AttemptSummary
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.observation import annotation_on
-from ccf_operator.model.txid import TxID
 
 
 def kept_after_reuse(volume: VolumeRecord, service: str | None) -> list[int] | None:
@@ -42,13 +41,10 @@ def updated_kept_generations(context: ReadOnlyContext, volume: VolumeRecord) -> 
 
 def _has_dropped(past: AttemptSummary, volume: VolumeRecord) -> bool:
     """Return whether an attempt had an approved loss, and did not show that its winner has this volume's ledger."""
-    result = past.candidates.get(volume.name)
-    if result is None or past.tx_id is None or past.approval is None or not past.approval.possible_loss:
+    outcome = past.outcome(volume.name)
+    if outcome is None or past.tx_id is None or past.approval is None or not past.approval.possible_loss:
         return False
-    try:
-        return TxID.parse(result.partition(" ")[2]) > past.tx_id
-    except ValueError:
-        return True
+    return outcome.tx_id is None or outcome.tx_id > past.tx_id
 
 
 def _merged(*generations: Iterable[int] | None) -> list[int] | None:

@@ -30,7 +30,8 @@ def updated_continuation(context: ReadOnlyContext, volume: VolumeRecord) -> str 
 
 def _has_read(past: AttemptSummary, volume: VolumeRecord) -> bool:
     """Return whether an attempt ranked a volume's ledger. With `trustMachineDisks`, an unread one may hold more."""
-    return past.candidates.get(volume.name, "").startswith((CandidateResult.RECOVERED, CandidateResult.SURPASSED))
+    outcome = past.outcome(volume.name)
+    return outcome is not None and outcome.result in (CandidateResult.RECOVERED, CandidateResult.SURPASSED)
 
 
 def is_unreferenced(context: ReadOnlyContext, volume: VolumeRecord) -> bool:

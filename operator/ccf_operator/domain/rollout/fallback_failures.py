@@ -39,9 +39,8 @@ def combined_failure(context: ReadOnlyContext, runs: Revision, settings: str) ->
     """Return why the image of `runs` fails with these settings. Nodes that failed with other settings do not count."""
     if _is_unavailable(context, runs):
         return FallbackFailure.IMAGE_UNAVAILABLE
-    if (
-        failure := settings_failure(context, runs, settings) or _failure_before_image_change(context, runs)
-    ) is not None:
+    failure = settings_failure(context, runs, settings) or _failure_before_image_change(context, runs)
+    if failure is not None:
         return failure
     remembered = _remembered_failure(context, runs)
     return remembered if remembered is FallbackFailure.IMAGE_UNAVAILABLE else None

@@ -3800,6 +3800,11 @@ spec:
                     type: array
                     items:
                       type: string
+                  earlierNodes:
+                    description: Internal.
+                    type: array
+                    items:
+                      type: string
                   approvedLoss:
                     description: Possible data loss that an administrator approved for this service, if any. The views and
                       TxIDs of the lost transactions can be reused for different transactions.

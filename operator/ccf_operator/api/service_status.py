@@ -91,6 +91,10 @@ class ServiceStatus(StatusModel):
     inherited_from: Internal[list[str] | None] = Field(
         default=None, description="Those whose own volumes were adopted. This network inherits their archive."
     )
+    earlier_nodes: Internal[list[str] | None] = Field(
+        default=None,
+        description="Nodes of earlier services that still had a record when this service was recovered.",
+    )
     approved_loss: str | None = Field(
         default=None,
         description="Possible data loss that an administrator approved for this service, if any. The views and TxIDs "

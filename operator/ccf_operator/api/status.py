@@ -485,6 +485,13 @@ class NetworkStatus(StatusModel):
         """Return the nodes of the recorded service, without removed ones and those of an attempt in progress."""
         return [record for record in self.nodes if record.attempt is None and not self.is_removed(record)]
 
+    def possible_participants(self) -> list[NodeRecord]:
+        """Return the `service_nodes` that can take part in the recorded service's consensus (rule 2).
+
+        A node of an earlier service cannot, even as a joiner, because it trusts only the certificate of that service.
+        """
+        return [record for record in self.service_nodes() if record.name not in (self.service.earlier_nodes or ())]
+
     def is_removed(self, record: NodeRecord) -> bool:
         """Return whether CCF has listed a node as removable, and no configuration contains it (rule 39).
 

@@ -652,6 +652,23 @@ MUTATIONS = (
     ),
     Mutation(
         2,
+        "a joiner of an earlier service counts as a possible voter",
+        "api.status.NetworkStatus.possible_participants",
+        lambda status: status.service_nodes(),
+        UnitTest(
+            "simulation.test_earlier_services",
+            "test_second_disaster_is_recovered_while_a_host_of_the_first_is_still_down",
+        ),
+    ),
+    Mutation(
+        2,
+        "a joiner of the current service is no possible voter",
+        "api.status.NetworkStatus.possible_participants",
+        lambda status: [record for record in status.service_nodes() if record.joined_at is not None],
+        UnitTest("simulation.test_stuck_quorum", "test_nothing_is_fenced_while_a_silent_joiner_may_have_been_trusted"),
+    ),
+    Mutation(
+        2,
         "answers from before a termination count",
         "domain.quorum.survivors.have_terminations_settled",
         _return_true,

@@ -57,7 +57,8 @@ def nodes_without_answer(context: ReadOnlyContext) -> list[NodeRecord]:
 
     Joiners and removed nodes count too. Any of them may be the only node that knows of a commit.
     """
-    running = (r for r in context.status.service_nodes() if may_be_running(r) and may_have_run(r, context.pod(r)))
+    participants = context.status.possible_participants()
+    running = (r for r in participants if may_be_running(r) and may_have_run(r, context.pod(r)))
     return [record for record in running if read_survivor(context, record) is None]
 
 

@@ -63,7 +63,7 @@ def possibly_active(
 ) -> frozenset[NodeIds]:
     """Return the recorded configurations, and those that the members may have created unobserved."""
     known = set(configuration.nodes).union(*configuration.pending)
-    joiners = [r for r in context.status.service_nodes() if r.command is Command.JOIN]
+    joiners = [r for r in context.status.possible_participants() if r.command is Command.JOIN]
     return possible_configurations(
         set(configuration.nodes),
         [set(p) for p in configuration.pending],

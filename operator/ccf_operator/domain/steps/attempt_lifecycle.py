@@ -22,7 +22,8 @@ from ccf_operator.api.attempt_status import (
 from ccf_operator.api.decision import STARTING_ACTIONS, DecisionState
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import NodeRecord, StopReason, TerminationEvidence
-from ccf_operator.api.service_status import QuorumStatus, ServiceStatus
+from ccf_operator.api.service_status import QuorumStatus
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.states import ServiceState
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.draft import Draft
@@ -151,7 +152,7 @@ def adopt_prior_network(draft: Draft) -> None:
     for spare in status.volumes:
         if is_continued_by_any_successor(spare, status.service.public_key):
             spare.continued_by = found.public_key
-    _replace_service(status.service, found.public_key, found.certificate, found.recovery_count, draft.now)
+    _replace_service(status, found.public_key, found.certificate, found.recovery_count, draft.now)
     status.configuration, status.high_water_mark = found.configuration, None
     for name, lineage in found.lineages.items():
         volume = status.volume(name)
@@ -169,7 +170,10 @@ def adopt_prior_network(draft: Draft) -> None:
     )
 
 
-def _replace_service(service: ServiceStatus, key: str, certificate: str, recovery_count: int, now: datetime) -> None:
+def _replace_service(status: NetworkStatus, key: str, certificate: str, recovery_count: int, now: datetime) -> None:
+    """Record a recovered service as the current one. Call this while its nodes still belong to their attempt."""
+    service = status.service
+    service.earlier_nodes = [record.name for record in status.service_nodes()] or None
     service.first_public_key = service.first_key
     service.previous_certificate, service.certificate = service.certificate, certificate
     service.public_key, service.recovery_count = key, recovery_count
@@ -206,7 +210,7 @@ def complete_attempt(draft: Draft) -> None:
     status = draft.status
     continued = {volume.name for volume in status.volumes if is_continued_by_winner(draft, volume)}
     attempt.timeline.open_at = draft.now
-    _replace_service(status.service, winner.public_key, winner.service_certificate, winner.recovery_count, draft.now)
+    _replace_service(status, winner.public_key, winner.service_certificate, winner.recovery_count, draft.now)
     status.service.previous_certificate = attempt.base_certificate
     status.service.create_tx_id, status.service.status = winner.create_tx_id, ServiceState.OPEN.value
     if attempt.approved_loss:

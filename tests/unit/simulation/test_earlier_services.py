@@ -1,0 +1,28 @@
+"""A node of a lost service may never be shown to have terminated, but it is no voter of the recovered service."""
+
+from unit.simulation.events import event_sequence
+from unit.simulation.hang_events import apply_hang_events
+from unit.simulation.hang_history import Setup, network
+from unit.simulation.hang_search import Script, play
+
+FIRST_DISASTER = [("kill", 22, 2), ("dead host", 7, 3), ("exit", 30, 1), ("run", 1, 3)]
+THREE_HOSTS = Setup(spare_hosts=0, durability="Periodic")
+
+
+def test_second_disaster_is_recovered_while_a_host_of_the_first_is_still_down():
+    events = event_sequence(*FIRST_DISASTER, ("hang disk", 17, 0))
+    history, error = play(Script(THREE_HOSTS, events, patience=2))
+    assert error is None
+    assert history.status.recoveries == 2
+
+
+def test_joiner_that_the_recovery_still_awaits_belongs_to_the_recovered_service():
+    history = network(THREE_HOSTS)
+    old = {record.name for record in history.status.nodes}
+    apply_hang_events(history, event_sequence(*FIRST_DISASTER))
+    status = history.status
+    running = {record.name for record in status.live_nodes()}
+    assert status.recoveries == 1
+    assert running & old
+    assert any(record.joined_at is None for record in status.live_nodes())
+    assert {record.name for record in status.possible_participants() if record.ended is None} == running - old

@@ -41,6 +41,7 @@ from unit.simulation.ccf_model import (
 )
 from unit.simulation.durability_invariants import StandingTerms, check_durable_condition
 from unit.simulation.kubernetes_model import Violation
+from unit.simulation.silent_waits import SilenceTimer
 
 if TYPE_CHECKING:
     from unit.simulation.history import History
@@ -72,6 +73,7 @@ class Invariants:
         """Keys of the services whose recovery was approved despite possible data loss."""
 
         self._standing = StandingTerms()
+        self._silence = SilenceTimer()
 
         self._requested: set[str] = set()
         """The keys of the services that members were ever asked to act on."""
@@ -151,6 +153,7 @@ class Invariants:
         self.rule_18_node_id_never_changes(history)
         self.rule_30_a_terminated_node_has_no_running_staging_pod(history)
         self.rule_8_durability_is_claimed_only_if_it_is_in_effect(history)
+        self._silence.check(history)
         self._requested.update(filter(None, [member_endpoint.requested_service(history.status)]))
         self._attempt = history.status.attempt
         self._nodes = {record.name: record for record in history.status.nodes}

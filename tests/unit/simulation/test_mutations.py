@@ -46,6 +46,7 @@ from ccf_operator.domain.recovery import ranking, recovered_network, results, to
 from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss
 from ccf_operator.domain.recovery.next_attempt import may_begin_attempt
 from ccf_operator.domain.recovery.results import Judgement
+from ccf_operator.domain.recovery.stalled_candidates import ExclusionRisk
 from ccf_operator.domain.recovery.transitions import AttemptState
 from ccf_operator.domain.steps import attempt as attempt_steps
 from ccf_operator.domain.steps import attempt_lifecycle
@@ -1943,6 +1944,27 @@ MUTATIONS = (
         "domain.nodes.unexpected_answers.is_expected",
         lambda _context, _node, answer: answer.status in (404, 503),
         UnitTest("simulation.test_unexpected_answers", "trusted_joiner_stays_unready"),
+    ),
+    Mutation(
+        28,
+        "a recovery waits for a hung disk without a next step",
+        "domain.presentation.long_waits.add_long_wait",
+        lambda _state, message: message,
+        UnitTest("simulation.test_long_waits", "test_recovery_on_a_hung_disk_is_never_silent_for_three_minutes"),
+    ),
+    Mutation(
+        28,
+        "an exclusion is advised while the candidate shows progress",
+        "domain.recovery.stalled_candidates._last_progress",
+        lambda _candidate, record: record.planned_at,
+        UnitTest("simulation.test_long_waits", "test_stage_that_reports_progress_is_not_offered_for_exclusion"),
+    ),
+    Mutation(
+        28,
+        "the advice promises an approval that trusted disks do not need",
+        "domain.recovery.stalled_candidates.judge_exclusion",
+        lambda _context, _excluded: ExclusionRisk.NEEDS_APPROVAL,
+        UnitTest("simulation.test_long_waits", "test_advice_warns_that_trusted_disks_need_no_approval"),
     ),
     Mutation(
         2,

@@ -66,10 +66,8 @@ def test_a_long_replay_is_not_abandoned(snapshot):
     assert history.status.attempt.winner.node in candidates
 
 
-def test_the_status_reports_a_replay_that_exceeds_the_deadline(wording):
+def test_the_status_reports_a_replay_that_takes_over_two_minutes(wording):
     history = replaying()
-    assert not history.status.next_step
-    wait(history, 15)
     assert history.status.required_action is None
     assert f"{history.status.message}\n{history.status.next_step}" == wording
 

@@ -150,12 +150,18 @@ def has_stalled(
 
 def has_waited_too_long(record: NodeRecord, recovery: Recovery, now: datetime) -> bool:
     """Return whether a node that has not started has missed the deadline for its current state."""
+    deadline = state_deadline(record, recovery)
+    return deadline is not None and now > deadline
+
+
+def state_deadline(record: NodeRecord, recovery: Recovery) -> datetime | None:
+    """Return when a node that has not started must have left its current state, or None if there is no deadline."""
     if record.state not in WITH_DEADLINE or record.state_since is None:
-        return False
+        return None
     since, limit = record.state_since, recovery.start_deadline
     if record.state is PodState.STAGING:
-        return reads_no_further(since, record.staged, recovery, now)
-    return now - since > Backoff(limit, max(limit, LONGEST)).delay(record.tries + 1)
+        return _read_deadline(since, record.staged, recovery)
+    return since + Backoff(limit, max(limit, LONGEST)).delay(record.tries + 1)
 
 
 def was_start_interrupted(record: NodeRecord, pod: PodView | None) -> bool:
@@ -165,11 +171,13 @@ def was_start_interrupted(record: NodeRecord, pod: PodView | None) -> bool:
 
 def reads_no_further(since: datetime, read: StageProgress | None, recovery: Recovery, now: datetime) -> bool:
     """Return whether a ledger read that began at `since` has stalled. `read` is None if it never reported progress."""
-    progress = recovery.candidate_deadline
-    begun, limit = (
-        (read.at, progress) if read is not None else (since, UNHEARD * max(recovery.start_deadline, progress))
-    )
-    return now - begun > limit
+    return now > _read_deadline(since, read, recovery)
+
+
+def _read_deadline(since: datetime, read: StageProgress | None, recovery: Recovery) -> datetime:
+    if read is not None:
+        return read.at + recovery.candidate_deadline
+    return since + UNHEARD * max(recovery.start_deadline, recovery.candidate_deadline)
 
 
 def may_have_started(record: NodeRecord, pod: PodView | None) -> bool:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
+from datetime import datetime
 from typing import NamedTuple
 
 from ccf_operator.api.decision import Action
@@ -89,6 +90,11 @@ def with_next_step(problem: str, next_step: str) -> str:
 def listed(noun: str, names: Sequence[str]) -> str:
     """Return a noun phrase such as `node a` or `nodes a, b`."""
     return f"{noun}{'' if len(names) == 1 else 's'} {', '.join(names)}"
+
+
+def clock_time(moment: datetime) -> str:
+    """Return a time of day such as `14:05:09 UTC`."""
+    return f"{moment:%H:%M:%S} UTC"
 
 
 def commands_for(context: ReadOnlyContext) -> NetworkCommands:

@@ -35,6 +35,7 @@ from ccf_operator.domain.presentation import (
 )
 from ccf_operator.domain.presentation.crash_summary import add_crashes
 from ccf_operator.domain.presentation.fallbacks import describe_fallbacks
+from ccf_operator.domain.presentation.long_waits import add_long_wait
 from ccf_operator.domain.presentation.machine_advice import is_stuck_terminating, restart_machines
 from ccf_operator.domain.presentation.message import (
     Message,
@@ -82,7 +83,8 @@ def with_obstacles(state: PhaseState, message: Message) -> Message:
     message = _advise_on_answers(context, message) or message
     message = message.with_advice(advise_on_obstacles(context.status.obstacles, context.namespace))
     # These come last, because their steps would otherwise hide the advice for an obstacle.
-    message = active_site_summary.add_missing_archive(context, replace(message, problem=problem))
+    message = add_long_wait(state, replace(message, problem=problem))
+    message = active_site_summary.add_missing_archive(context, message)
     message = message.with_details(active_site_summary.describe_lost_bucket(context))
     message = add_stall(state.facts, message)
     message = add_crashes(context, message)

@@ -24,6 +24,7 @@ from ccf_operator.domain.presentation.member_instructions import (
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
+    clock_time,
     commands_for,
     decision_step,
     for_members,
@@ -231,4 +232,4 @@ def _describe_awaited_step(context: ReadOnlyContext, service: ServiceView, await
 
 
 def _since(when: datetime | None) -> str:
-    return f" since {when:%H:%M:%S} UTC" if when is not None else ""
+    return f" since {clock_time(when)}" if when is not None else ""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult
+from ccf_operator.api.attempt_status import Attempt, CandidateResult
 from ccf_operator.api.decision import Action
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.reasons import Reason
@@ -38,7 +38,6 @@ from ccf_operator.domain.presentation.silent_nodes_advice import advise_on_silen
 from ccf_operator.domain.quorum.quorum_loss import Deadlock
 from ccf_operator.domain.quorum.survivors import judge_deadlock
 from ccf_operator.domain.recovery.fencing import STOPPING
-from ccf_operator.domain.recovery.replay import replay_limit, unmeasured_replay_time
 from ccf_operator.domain.recovery.standing_approval import unread_archive
 from ccf_operator.domain.recovery.two_services import is_old_service_discarded
 from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapshots
@@ -102,7 +101,7 @@ def reading_ledgers(context: ReadOnlyContext) -> Message:
     done = sum(one.result is not None for one in attempt.candidates)
     failures = _describe_failures(attempt) if attempt.reason is Reason.TRYING_AGAIN else []
     is_doubted = attempt.reason is Reason.LOSS_DOUBTED
-    message = (
+    return (
         Message(
             f"Recovery attempt {attempt.number} is reading the ledgers. {done} of {len(attempt.candidates)} "
             "candidates have a result."
@@ -110,7 +109,6 @@ def reading_ledgers(context: ReadOnlyContext) -> Message:
         .with_details(attempt.message, *failures, describe_problems(context, _candidate_nodes(context)))
         .with_advice(advise_on_doubt(context) if is_doubted else advise_on_silent_nodes(context))
     )
-    return _add_long_replays(context, message)
 
 
 def awaiting_approval(context: ReadOnlyContext) -> Message:
@@ -233,7 +231,11 @@ def _repair_and_wait(context: ReadOnlyContext) -> list[Step]:
     if _failed_volumes(attempt):
         repair += ", or fix what made the candidates fail"
     writers = _unreported_writers(context)
-    return [*(advise_on_machines(context, writers) if writers else ()), Step(f"{repair}."), wait]
+    steps = [*(advise_on_machines(context, writers) if writers else ()), Step(f"{repair}."), wait]
+    if attempt.excluded:
+        volumes = listed("volume", attempt.excluded)
+        steps.append(Step(f"This attempt ignores the excluded {volumes}. To undo that, abort it and resume recovery."))
+    return steps
 
 
 def _failed_volumes(attempt: Attempt) -> dict[str, list[str]]:
@@ -266,28 +268,3 @@ def _unreported_writers(context: ReadOnlyContext) -> list[NodeRecord]:
 def _candidate_nodes(context: ReadOnlyContext) -> list[NodeRecord]:
     found = (context.status.node(candidate.node or "") for candidate in context.attempt.candidates)
     return [record for record in found if record is not None]
-
-
-def _add_long_replays(context: ReadOnlyContext, message: Message) -> Message:
-    """Add the candidates that have replayed for longer than `candidateDeadline` without reporting progress."""
-    candidates = [candidate for candidate in context.attempt.candidates if _is_long_replay(context, candidate)]
-    if not candidates:
-        return message
-    deadline, first = context.spec.recovery.candidate_deadline, candidates[0]
-    waits = ", ".join(f"{one.node} (limit {replay_limit(one, deadline)})" for one in candidates)
-    step = Step(
-        f"No action is required. The log of pod {first.node} shows whether the replay advances. If you exclude a "
-        "volume and committed transactions may then be missing, the operator requires approval. If the node hangs, "
-        "exclude its volume:",
-        commands_for(context).plugin("recovery exclude", first.volume),
-    )
-    detail = f"This CCF release reports no progress during a replay. These candidates are still replaying: {waits}."
-    return message.with_details(detail).with_advice(optional(step))
-
-
-def _is_long_replay(context: ReadOnlyContext, candidate: Candidate) -> bool:
-    record = context.status.node(candidate.node or "")
-    if candidate.result is not None or record is None:
-        return False
-    elapsed = unmeasured_replay_time(candidate, context.answers(record), context.now)
-    return elapsed > context.spec.recovery.candidate_deadline

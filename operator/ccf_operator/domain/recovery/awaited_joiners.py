@@ -47,7 +47,7 @@ def awaited_joiners(context: ReadOnlyContext) -> list[NodeRecord]:
     if len(quick) >= majority(context.spec.nodes):
         awaited = quick
     behind = (record for record in awaited if record.command is Command.JOIN and record.joined_at is None)
-    return [record for record in behind if context.now <= _awaited_until(context, record)]
+    return [record for record in behind if context.now <= awaited_until(context, record)]
 
 
 def _living(context: ReadOnlyContext) -> list[NodeRecord]:
@@ -76,7 +76,7 @@ def _has_current_ledger(attempt: Attempt, record: NodeRecord) -> bool:
     return record.generation > 0 and is_relied_on and is_current
 
 
-def _awaited_until(context: ReadOnlyContext, record: NodeRecord) -> datetime:
+def awaited_until(context: ReadOnlyContext, record: NodeRecord) -> datetime:
     """Return when a joiner stops delaying the vote. Once its pod is scheduled, each state has its own limit.
 
     A majority that has caught up waits only briefly for a joiner that lacks a host or a disk, as after a zone failure.

@@ -309,16 +309,28 @@ def judge_deadlines(
     candidate: Candidate, state: NodeState | None, deadlines: Deadlines, now: datetime
 ) -> Judgement | None:
     """Return the result of an unfinished candidate that has missed a deadline, or None."""
+    deadline = next_deadline(candidate, deadlines)
+    if deadline is None or now <= deadline:
+        return None
     if candidate.started_at is None:
-        waits = candidate.stage in (CandidateStage.NOT_CREATED, CandidateStage.UNSCHEDULED)
-        if waits and candidate.created_at is not None and now - candidate.created_at > deadlines.start:
-            return Judgement(
-                CandidateResult.UNREACHABLE, f"The pod did not start within {deadlines.start} ({candidate.stage})."
-            )
+        return Judgement(
+            CandidateResult.UNREACHABLE, f"The pod did not start within {deadlines.start} ({candidate.stage})."
+        )
+    where = state.state if state is not None else "no response"
+    return Judgement(CandidateResult.TIMED_OUT, f"The node made no progress for {deadlines.progress} ({where}).")
+
+
+def next_deadline(candidate: Candidate, deadlines: Deadlines) -> datetime | None:
+    """Return when a candidate must have a scheduled pod, or must have made more progress since CCF started."""
+    if (progress_at := last_progress_of_ccf(candidate)) is not None:
+        return progress_at + deadlines.progress
+    waits = candidate.stage in (CandidateStage.NOT_CREATED, CandidateStage.UNSCHEDULED)
+    return candidate.created_at + deadlines.start if waits and candidate.created_at is not None else None
+
+
+def last_progress_of_ccf(candidate: Candidate) -> datetime | None:
+    """Return when a candidate's replay or its comparer last advanced, or None if CCF has not started."""
+    if candidate.started_at is None:
         return None
     compared_at = candidate.compared.at if candidate.compared is not None else candidate.compared_at
-    since = max(at for at in (candidate.started_at, candidate.progress_at, compared_at) if at is not None)
-    if now - since > deadlines.progress:
-        where = state.state if state is not None else "no response"
-        return Judgement(CandidateResult.TIMED_OUT, f"The node made no progress for {deadlines.progress} ({where}).")
-    return None
+    return max(at for at in (candidate.started_at, candidate.progress_at, compared_at) if at is not None)

@@ -45,7 +45,12 @@ def is_grace_over(context: ReadOnlyContext) -> bool:
 
 
 def is_awaiting_results(context: ReadOnlyContext) -> bool:
-    """Return whether the choice of a winner must wait for a candidate that has no result.
+    """Return whether the choice of a winner must wait for a candidate that has no result."""
+    return bool(awaited_candidates(context))
+
+
+def awaited_candidates(context: ReadOnlyContext) -> list[Candidate]:
+    """Return the candidates without a result that the choice of a winner must wait for.
 
     The operator waits for all candidates if the choice may require approval, because a late result can change the
     token. Otherwise, it waits briefly for those that can still win, or for all if it recovers an earlier attempt.
@@ -53,9 +58,11 @@ def is_awaiting_results(context: ReadOnlyContext) -> bool:
     attempt = context.attempt
     waiting = [candidate for candidate in attempt.candidates if candidate.result is None]
     if not waiting or approval.may_be_required(context):
-        return bool(waiting)
+        return waiting
+    if is_grace_over(context):
+        return []
     surpassed = surpassed_candidates(attempt) if attempt.base_attempt is None else []
-    return not is_grace_over(context) and any(candidate not in surpassed for candidate in waiting)
+    return [candidate for candidate in waiting if candidate not in surpassed]
 
 
 def other_candidates_suffice(context: ReadOnlyContext) -> bool:

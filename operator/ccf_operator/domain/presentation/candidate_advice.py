@@ -1,0 +1,171 @@
+"""Advises on the candidates that a recovery has long waited for, and on when to continue without their volumes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from ccf_operator.api.attempt_status import Candidate, CandidateResult
+from ccf_operator.api.decision import Action
+from ccf_operator.api.node_status import NodeRecord, PodState
+from ccf_operator.api.required_action import ActionKind
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.nodes.pod_progress import describe_state
+from ccf_operator.domain.presentation.message import (
+    Message,
+    Step,
+    clock_time,
+    commands_for,
+    for_decision,
+    for_person,
+    listed,
+    optional,
+)
+from ccf_operator.domain.recovery.fencing import TRIES, is_next_node_awaited
+from ccf_operator.domain.recovery.replay import replay_limit, unmeasured_replay_time
+from ccf_operator.domain.recovery.stalled_candidates import (
+    LONG_WAIT,
+    ExclusionRisk,
+    Stall,
+    has_other_ledger,
+    judge_exclusion,
+    stalled_candidates,
+    working_candidates,
+)
+from ccf_operator.domain.recovery.waiting import awaited_candidates
+from ccf_operator.domain.sentences import join_sentences
+
+
+def add_slow_candidates(context: ReadOnlyContext, message: Message) -> Message:
+    """Add the candidates that hold the attempt up. Any other advice stays first, because a repair keeps the volume."""
+    if stalls := stalled_candidates(context):
+        message = message.with_details(*(_describe_stall(context, stall) for stall in stalls))
+        message = message.followed_by(_advise_on_stalls(context, stalls))
+    return _add_long_replays(context, message).with_advice(_advise_on_retries(context))
+
+
+def _node_of(context: ReadOnlyContext, candidate: Candidate) -> NodeRecord | None:
+    return context.status.node(candidate.node or "")
+
+
+def _describe_stall(context: ReadOnlyContext, stall: Stall) -> str:
+    candidate = stall.candidate
+    since = f"The candidate on volume {candidate.volume} has shown no progress since {clock_time(stall.since)}."
+    return join_sentences(since, _describe_position(context, candidate))
+
+
+def _describe_position(context: ReadOnlyContext, candidate: Candidate) -> str:
+    record = _node_of(context, candidate)
+    if record is None:
+        return "An earlier pod may still write to the volume."
+    if candidate.result is CandidateResult.RECOVERED:
+        return f"It recovered the ledger up to {candidate.tx_id}, and then stopped responding."
+    volume, machines = context.status.volume(candidate.volume), context.observation.machines
+    host = volume.machine if volume is not None else None
+    if record.state is PodState.UNSCHEDULED and host is not None and machines is not None and host not in machines:
+        return f"Its pod is not scheduled, and the volume was last used on Kubernetes node {host}, which was deleted."
+    return describe_state(record.state)
+
+
+def _advise_on_stalls(context: ReadOnlyContext, stalls: Sequence[Stall]) -> Message:
+    stalled = [stall.candidate for stall in stalls]
+    volumes = [candidate.volume for candidate in stalled]
+    repair = [_check_storage(context, stalled), *_deadlines(stalls)]
+    if working_candidates(context, stalled):
+        return optional(*repair, Step("Other candidates are still working. They may make these volumes unnecessary."))
+    if context.status.restore_drill is not None or not has_other_ledger(context, stalled):
+        last = Step("No other ledger is available, so the recovery cannot continue without a repair.")
+        return for_person(ActionKind.OTHER, *repair, last, targets=[f"PersistentVolumeClaim {it}" for it in volumes])
+    warning = Step(join_sentences(*_describe_exclusion(context, stalled)))
+    exclusions = (_exclude(context, volume, f"To continue without volume {volume}, run:") for volume in volumes)
+    return for_decision(Action.EXCLUDE, *repair, warning, *exclusions)
+
+
+def _check_storage(context: ReadOnlyContext, stalled: Sequence[Candidate]) -> Step:
+    volumes = listed("volume", [candidate.volume for candidate in stalled])
+    text = f"If you can, repair the storage of {volumes}, or bring back a missing Kubernetes node."
+    pods = [record.pod_name for candidate in stalled if (record := _node_of(context, candidate)) is not None]
+    if not pods:
+        return Step(text)
+    return Step(f"{text} To look for the cause, run:", commands_for(context).kubectl("describe", "pod", *pods))
+
+
+def _deadlines(stalls: Sequence[Stall]) -> Iterator[Step]:
+    for stall in stalls:
+        if stall.deadline is not None:
+            yield Step(f"If nothing changes, node {stall.candidate.node} times out at {clock_time(stall.deadline)}.")
+
+
+def _describe_exclusion(context: ReadOnlyContext, excluded: Sequence[Candidate]) -> Iterator[str]:
+    """Yield what an administrator must know before excluding these candidates."""
+    yield "This attempt never reads an excluded volume again."
+    loss = "If the disk is only slow, you can lose committed transactions that no other volume holds."
+    match judge_exclusion(context, excluded):
+        case ExclusionRisk.NONE:
+            yield "The other volumes hold every committed transaction."
+        case ExclusionRisk.UNASKED:
+            yield f"{loss} Because spec.recovery.trustMachineDisks is set, that loss needs no approval."
+        case ExclusionRisk.NEEDS_APPROVAL:
+            yield f"{loss} The operator shows the possible loss and waits for your decision before it continues."
+            if context.spec.recovery.standing_approval is not None:
+                yield "The standing approval does not apply after an exclusion."
+    records = (_node_of(context, candidate) for candidate in excluded)
+    for record in records:
+        if record is not None and record.machine is not None:
+            yield (
+                f"Pod {record.pod_name} must still terminate before the members vote. If it cannot, you may have to "
+                f"restart Kubernetes node {record.machine.name}."
+            )
+
+
+def _exclude(context: ReadOnlyContext, volume: str, text: str) -> Step:
+    commands = commands_for(context)
+    manifest = commands.decide(Action.EXCLUDE, context.attempt.token, volume=volume)
+    return Step(text, commands.plugin("recovery exclude", volume), manifest)
+
+
+def _add_long_replays(context: ReadOnlyContext, message: Message) -> Message:
+    """Add the candidates whose CCF release does not show whether their replay advances or hangs."""
+    replaying = [candidate for candidate in awaited_candidates(context) if _is_long_replay(context, candidate)]
+    if not replaying:
+        return message
+    deadline, first = context.spec.recovery.candidate_deadline, replaying[0]
+    waits = ", ".join(f"{one.node} (limit {replay_limit(one, deadline)})" for one in replaying)
+    detail = f"This CCF release reports no progress during a replay. These candidates are still replaying: {waits}."
+    steps = [
+        Step(
+            f"A long replay needs no action. Node {first.node} times out at "
+            f"{clock_time((first.started_at or context.now) + replay_limit(first, deadline))}. To see whether its "
+            "replay advances, run:",
+            commands_for(context).kubectl("logs", "--tail=5", first.node or "", "-c", "ccf"),
+        )
+    ]
+    if context.status.restore_drill is None and has_other_ledger(context, [first]):
+        steps.append(Step(join_sentences(*_describe_exclusion(context, [first]))))
+        steps.append(_exclude(context, first.volume, f"Only if node {first.node} hangs, exclude its volume:"))
+    return message.with_details(detail).followed_by(optional(*steps))
+
+
+def _is_long_replay(context: ReadOnlyContext, candidate: Candidate) -> bool:
+    record = _node_of(context, candidate)
+    return record is not None and unmeasured_replay_time(candidate, context.answers(record), context.now) >= LONG_WAIT
+
+
+def _advise_on_retries(context: ReadOnlyContext) -> Message | None:
+    """Explain a series of tries that takes long, even though no single try stalls."""
+    attempt = context.attempt
+    if context.now - (attempt.timeline.proven_at or context.now) < LONG_WAIT:
+        return None
+    steps = []
+    for candidate in attempt.candidates:
+        is_open = candidate.result is None or candidate.retry_at is not None
+        if candidate.tries and is_open and is_next_node_awaited(candidate):
+            when = f"begins at {clock_time(candidate.retry_at)}" if candidate.retry_at is not None else "has begun"
+            steps.append(Step(f"Try {candidate.tries + 1} of {TRIES} for volume {candidate.volume} {when}."))
+    if not steps:
+        return None
+    causes = Step(
+        "After the last try, the attempt stops waiting for the volume. If you can, fix what made the earlier tries "
+        "fail. To see the causes, run:",
+        commands_for(context).kubectl("events", "--for", f"ccfnetwork/{context.name}", "--types=Warning"),
+    )
+    return optional(*steps, causes)

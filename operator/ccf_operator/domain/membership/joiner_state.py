@@ -110,10 +110,12 @@ class JoinerState(Enum):
     """The pod was not scheduled at the place that would spread the nodes best. The next joiner accepts a worse one."""
     NO_PLACE = auto()
     """The pod is unschedulable because of its volume. The Kubernetes node with that volume may be full or gone."""
+    NO_HOST_FOR_VOLUME = auto()
+    """As `NO_PLACE`, but no Kubernetes node is free for another volume either. The joiner only waits for a host."""
     UNSCHEDULED_IN_ROLLOUT = auto()
-    """The pod is unschedulable although its volume is unbound, and a rollout waits for it. The spec may be wrong."""
+    """The pod is unschedulable although its volume is unbound, and it tries a changed spec, which may be wrong."""
     UNSCHEDULED = auto()
-    """The pod is unschedulable outside a rollout.
+    """The pod only waits for a host.
 
     This is not a failure, so no backoff delays the next pod when a Kubernetes node becomes available.
     """
@@ -177,6 +179,7 @@ CONSEQUENCES: Mapping[JoinerState, Consequence] = {
     JoinerState.NO_PLACE: Consequence(
         StopReason.NOT_STARTED, "No Kubernetes node could run the pod with volume {volume}.", sets_volume_aside=True
     ),
+    JoinerState.NO_HOST_FOR_VOLUME: Consequence(StopReason.NOT_STARTED, sets_volume_aside=True),
     JoinerState.UNSCHEDULED_IN_ROLLOUT: Consequence(StopReason.NOT_STARTED, "{why}"),
     JoinerState.UNSCHEDULED: Consequence(StopReason.NOT_STARTED),
     JoinerState.NOT_STARTED: Consequence(
@@ -265,9 +268,11 @@ def _judge_unstarted(context: ReadOnlyContext, record: NodeRecord) -> tuple[Join
     if has_placement_failed(context, record):
         return JoinerState.NO_SPREAD_PLACE, "Its pod could not be scheduled where it would spread the nodes best."
     if _is_blocked_by_volume(context, record):
-        return JoinerState.NO_PLACE, ""
+        if _has_free_host(context, record) or is_spec_on_trial(context):
+            return JoinerState.NO_PLACE, ""
+        return JoinerState.NO_HOST_FOR_VOLUME, f"No Kubernetes node could run the pod with volume {record.volume}."
     if has_waited_too_long(record, context.spec.recovery, context.now):
-        return _judge_overdue(context.status, record), describe_state(record.state)
+        return _judge_overdue(context, record), describe_state(record.state)
     if pod is not None and pod.deleting:
         return JoinerState.POD_DELETED, "The pod is being deleted."
     return JoinerState.STARTING, ""
@@ -312,14 +317,19 @@ def _is_held_and_outdated(context: ReadOnlyContext, record: NodeRecord) -> bool:
     return is_held and not matches_wanted_spec(context, record)
 
 
-def _judge_overdue(status: NetworkStatus, record: NodeRecord) -> JoinerState:
+def _judge_overdue(context: ReadOnlyContext, record: NodeRecord) -> JoinerState:
     """Return the state of a joiner that has missed its start deadline."""
     if record.state is not PodState.UNSCHEDULED:
         return JoinerState.NOT_STARTED
-    rollout = status.rollout
-    if status.attempt is None and rollout is not None and rollout.is_progressing:
-        return JoinerState.UNSCHEDULED_IN_ROLLOUT
-    return JoinerState.UNSCHEDULED
+    return JoinerState.UNSCHEDULED_IN_ROLLOUT if is_spec_on_trial(context) else JoinerState.UNSCHEDULED
+
+
+def is_spec_on_trial(context: ReadOnlyContext) -> bool:
+    """Return whether a joiner would be the extra node of a rollout that changes the revision or the storage class."""
+    rollout = context.status.rollout
+    if rollout is None or not rollout.is_progressing or not has_all_nodes(context):
+        return False
+    return not rollout.previous.is_same(rollout.to) or rollout.from_storage_class is not None
 
 
 def _judge_hopeless(context: ReadOnlyContext, record: NodeRecord) -> tuple[JoinerState, str] | None:
@@ -412,8 +422,11 @@ def _is_blocked_by_volume(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 def _can_run_elsewhere(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Return whether another existing volume is free, or a Kubernetes node is free for a new volume."""
-    if next(free_volumes(context), None) is not None:
-        return True
+    return next(free_volumes(context), None) is not None or _has_free_host(context, record)
+
+
+def _has_free_host(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a Kubernetes node is known to be free for a joiner on a new volume."""
     others = [other for other in context.status.live_nodes() if other is not record and other.stop is None]
     held = {other.machine.name for other in others if other.machine is not None}
     unplaced = sum(other.machine is None for other in others)

@@ -189,18 +189,40 @@ def test_unschedulable_joiner_is_stopped_and_its_volume_is_set_aside() -> None:
     assert left_waiting(waiting(PodState.UNSCHEDULED), after=601).status.nodes[1].stop == "NotStarted"
 
 
+@pytest.mark.parametrize(("hosts", "counts"), [(("m1", "m3"), False), (("m1", "m2", "m3"), True)])
+def test_unschedulable_joiner_on_a_bound_volume_is_a_failure_only_if_a_host_is_free(
+    hosts: tuple[str, ...], counts: bool
+) -> None:
+    volumes = [volume("v-a"), volume("v-j", machine="m3")]
+    of = status(A, waiting(PodState.UNSCHEDULED, generation=2, machine=None), volumes=volumes)
+    machines = {name: machine(name) for name in hosts}
+    ctx = context(of, pods={"a": pod("a"), "j": UNSCHEDULED}, machines=machines, after=601)
+    stop_failed_joiners(ctx, ctx.status.nodes[1:], WITH_PRIMARY, set())
+    assert (ctx.status.nodes[1].stop, ctx.status.join_failures is not None) == ("NotStarted", counts)
+
+
 def test_unschedulable_joiner_with_an_unbound_pvc_is_stopped_without_counting_as_a_failure() -> None:
     assert left_waiting(waiting(PodState.UNSCHEDULED), after=600, claims=UNBOUND).status.nodes[1].stop is None
     after = left_waiting(waiting(PodState.UNSCHEDULED), after=601, claims=UNBOUND).status
     assert (after.nodes[1].stop, after.join_failures, after.volumes[1].set_aside) == ("NotStarted", None, None)
 
 
-@pytest.mark.parametrize(("phase", "counts"), [(RolloutPhase.STARTING_NODE, True), (RolloutPhase.COMPLETE, False)])
-def test_unschedulable_joiner_counts_as_a_failure_during_a_rollout(phase: RolloutPhase, counts: bool) -> None:
-    made_of = Revision(image="ccf:7")
-    rollout = RolloutStatus(previous=made_of, to=made_of, total=3, phase=phase, started_at=at(0))
-    of = status(A, waiting(PodState.UNSCHEDULED), rollout=rollout)
-    ctx = context(of, pods={"a": pod("a"), "j": UNSCHEDULED}, claims=UNBOUND, after=601)
+@pytest.mark.parametrize(
+    ("phase", "image", "nodes", "counts"),
+    [
+        pytest.param(RolloutPhase.STARTING_NODE, "ccf:8", 1, True, id="extra node with a changed spec"),
+        pytest.param(RolloutPhase.STARTING_NODE, "ccf:7", 1, False, id="the spec is unchanged"),
+        pytest.param(RolloutPhase.WAITING, "ccf:8", 3, False, id="a node is missing"),
+        pytest.param(RolloutPhase.COMPLETE, "ccf:8", 1, False, id="the rollout is complete"),
+    ],
+)
+def test_unschedulable_joiner_counts_as_a_failure_only_if_it_tries_a_changed_spec(
+    phase: RolloutPhase, image: str, nodes: int, counts: bool
+) -> None:
+    old, new = Revision(image="ccf:7"), Revision(image=image)
+    rollout = RolloutStatus(previous=old, to=new, total=3, phase=phase, started_at=at(0))
+    of = status(A.model_copy(update={"joined_at": at(0)}), waiting(PodState.UNSCHEDULED), rollout=rollout)
+    ctx = context(of, pods={"a": pod("a"), "j": UNSCHEDULED}, claims=UNBOUND, after=601, spec=spec(nodes=nodes))
     stop_failed_joiners(ctx, ctx.status.nodes[1:], WITH_PRIMARY, set())
     assert (ctx.status.join_failures is not None, ctx.status.volumes[1].set_aside) == (counts, None)
 

@@ -207,6 +207,11 @@ class NodeAnswers:
         return None
 
     @property
+    def node_table(self) -> Mapping[str, str] | None:
+        """The status of each row by node ID, or None if the table was not read. A service's table is never empty."""
+        return {row.node_id: row.status for row in self.nodes} or None
+
+    @property
     def may_still_answer(self) -> bool:
         """Whether the node's consensus state may still arrive. The operator takes no destructive action until then."""
         return self.awaited and self.consensus is None

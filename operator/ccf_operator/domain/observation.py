@@ -23,7 +23,7 @@ from ccf_operator.api.site_status import ArchiveMemory
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.failure_log import refused_attestation
-from ccf_operator.ccf.governance.state import GovernanceState
+from ccf_operator.ccf.governance.state import GovernanceState, ProposalState
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.unusable_answer import UnusableAnswer
 from ccf_operator.constitution.opening import Evaluation
@@ -629,6 +629,12 @@ class Observation:
     """The time since which this operator has watched the network continuously, or None if unknown."""
     operator_member: OperatorMemberView | None = None
     """The member in `spec.governance.operatorMember`, or None if the spec sets none."""
+
+    @property
+    def open_proposals(self) -> tuple[ProposalState, ...] | None:
+        """All open proposals, or None if they were not read completely. Any proposal may then be open."""
+        state = self.governance
+        return None if state is None or state.problem else state.proposals
 
     def refusal(self, *kinds: type[Effect], of: str) -> RefusedEffect | None:
         """Return a refused effect of one of these kinds for the node, pod or volume with this name."""

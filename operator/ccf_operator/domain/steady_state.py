@@ -176,10 +176,10 @@ def _may_have_to_propose(context: ReadOnlyContext) -> bool:
     """
     if context.spec.governance.operator_member is None:
         return False
-    own, reported = context.status.operator_member, context.observation.governance
+    own, proposals = context.status.operator_member, context.observation.open_proposals
     if own is None or not own.usable or own.proposal is not None:
         return True
-    return reported is None or bool(reported.problem or reported.proposals)
+    return proposals is None or bool(proposals)
 
 
 def _keeps_snapshot_interval(context: ReadOnlyContext) -> bool:

@@ -8,6 +8,7 @@ from ccf_operator.api.attempt_status import Attempt, AttemptPhase
 from ccf_operator.api.governance_status import GovernanceStatus, MembersStatus, ProposalStatus
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.reasons import DOUBTING_REASONS
+from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.spec import RecoveryRole
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.ccf.governance.action_descriptions import THE_OPERATOR, describe_actions, key_in
@@ -65,7 +66,8 @@ def _service_with_members(context: ReadOnlyContext) -> ServiceView | None:
         return observed if attempt.phase is AttemptPhase.JOINING and own is not None and not own.usable else None
     rollout = context.status.rollout
     # A failed node that returns stays unless its removal is already proposed.
-    removes_failed_node = rollout is not None and bool(rollout.remove and rollout.unhealthy_nodes)
+    is_rolling_out = rollout is not None and rollout.phase is not RolloutPhase.COMPLETE
+    removes_failed_node = rollout is not None and is_rolling_out and bool(rollout.unhealthy_nodes)
     has_member = context.spec.governance.operator_member is not None
     is_needed = has_member or removes_failed_node or are_members_awaited(context.status, None)
     return view_recorded_service(context) if is_needed else None

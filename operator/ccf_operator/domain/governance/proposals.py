@@ -7,7 +7,7 @@ applied.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
@@ -32,7 +32,6 @@ from ccf_operator.ccf.governance.actions import (
 from ccf_operator.ccf.governance.equivalence import canonical
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.ccf.governance.state import GovernanceState, MemberState, ProposalState
-from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import MemberStatus, NodeStatus, StartupState
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import AcknowledgeState, Effect, Propose, SignAsMember, Withdraw
@@ -47,7 +46,7 @@ from ccf_operator.domain.governance.snapshots import (
 )
 from ccf_operator.domain.membership.reconfiguration import Membership, NodeChange, next_change, next_replacement
 from ccf_operator.domain.membership.scaling import MembershipChanges, current_membership
-from ccf_operator.domain.membership.trust_objections import trust_objection, trust_objections
+from ccf_operator.domain.membership.trust_objections import TrustObjection, trust_objection, trust_objections
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery.awaited_steps import AwaitedStep, awaited_step
@@ -66,6 +65,8 @@ OPERATOR_ACTIONS = frozenset(
     }
 )
 """All the actions that the operator ever proposes."""
+_NODE_ACTIONS = frozenset({ActionName.TRANSITION_NODE_TO_TRUSTED, ActionName.REMOVE_NODE})
+_LASTING_OBJECTIONS = frozenset({TrustObjection.ENDED, TrustObjection.STOPPING, TrustObjection.TARGET_GONE})
 
 MAX_VALID_FROM_AGE = timedelta(days=30)
 """The maximum age of `valid_from` in an acceptable proposal. An older start would make the certificate expire early."""
@@ -149,10 +150,11 @@ def updated_operator_member(context: ReadOnlyContext) -> OperatorMemberStatus | 
     if before is None:
         return OperatorMemberStatus(member_id=observed.member_id, usable=usable)
     unchanged = standing.reason is MemberReason.NOT_ASKED and before.member_id == observed.member_id
+    is_unread = context.observation.open_proposals is None
     return OperatorMemberStatus(
         member_id=observed.member_id,
         usable=before.usable if unchanged else usable,
-        proposal=before.proposal if unchanged else None,
+        proposal=before.proposal if unchanged or (usable and is_unread) else None,
         last_signed=before.last_signed,
         snapshot=before.snapshot,
     )
@@ -287,9 +289,10 @@ def _renewals_during_opening(context: ReadOnlyContext, opening: Action) -> tuple
     That action contains the service certificate. Once members have voted on it, the service certificate is not renewed,
     because a new certificate would need a new proposal and their ballots would be wasted.
     """
-    state = context.observation.governance
-    voted = (action for one in (state.proposals if state is not None else ()) if one.ballots for action in one.actions)
-    has_ballots = canonical(opening) in map(canonical, voted)
+    proposals = context.observation.open_proposals
+    has_ballots = proposals is None or any(
+        one.ballots and canonical(opening) in map(canonical, one.actions) for one in proposals
+    )
     return tuple(
         one
         for one in early_renewals(context)
@@ -313,13 +316,28 @@ def _node_change(context: ReadOnlyContext, observed: ServiceView, asked: Members
     membership = current_membership(context, observed)
     if membership is None:
         return None
-    step = _next_step(context.spec, membership, _trustable_joiners(context, asked), asked)
-    due = _actions(leader, step, context.now)
-    still_valid = _actions(leader, _change_if_all_responsive(context.spec, membership, asked), context.now)
+    due: tuple[Action, ...]
+    if (rows := leader.node_table) is None:
+        due, still_valid = (), _unverifiable_changes(context)
+    else:
+        step = _next_step(context.spec, membership, _trustable_joiners(context, asked), asked)
+        due = _actions(rows, step, context.now)
+        still_valid = _actions(rows, _change_if_all_responsive(context.spec, membership, asked), context.now)
     if not due and not still_valid:
         due, still_valid = _maintenance(context, observed.primary, asked)
     after = last_snapshot(context.status) if due == still_valid else ()
     return _WantedProposal(observed.primary, observed.key, due, still_valid, after)
+
+
+def _unverifiable_changes(context: ReadOnlyContext) -> tuple[Action, ...]:
+    """Return the operator member's proposed node changes that only the node table could show to be outdated."""
+    own, found = context.observation.operator_member, list[Action]()
+    for proposal in context.observation.open_proposals or ():
+        is_own = own is not None and proposal.proposer_id == own.member_id
+        objections = {objection for _, objection in trust_objections(context.status, proposal.actions)}
+        if is_own and objections.isdisjoint(_LASTING_OBJECTIONS):
+            found += (action for action in proposal.actions if action.get("name") in _NODE_ACTIONS)
+    return tuple(found)
 
 
 def _is_stable(status: NetworkStatus, observed: ServiceView) -> bool:
@@ -366,8 +384,7 @@ def _next_step(spec: CCFNetworkSpec, now: Membership, waiting: Sequence[str], as
     return next_replacement(now, waiting, asked.replacement, spec.nodes)
 
 
-def _actions(leader: NodeAnswers, change: NodeChange, now: datetime) -> tuple[Action, ...]:
-    rows = {row.node_id: row.status for row in leader.nodes}
+def _actions(rows: Mapping[str, str], change: NodeChange, now: datetime) -> tuple[Action, ...]:
     since = since_yesterday(now.timestamp())
     return (
         *(remove_node(node) for node in change.remove if rows.get(node) == NodeStatus.TRUSTED),

@@ -129,8 +129,8 @@ def unregistered_since(context: ReadOnlyContext, observed: ServiceView, record: 
 
 def _has_no_row(leader: NodeAnswers, record: NodeRecord) -> bool:
     """Return whether the primary has returned a node list that includes itself but not this node."""
-    rows = {row.node_id for row in leader.nodes}
-    return leader.node_id in rows and record.node_id not in rows
+    rows = leader.node_table
+    return rows is not None and leader.node_id in rows and record.node_id not in rows
 
 
 def is_rolled_back(record: NodeRecord, now: datetime) -> bool:

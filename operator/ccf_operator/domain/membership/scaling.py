@@ -26,7 +26,6 @@ from ccf_operator.domain.membership.trust_objections import trust_objection
 from ccf_operator.domain.nodes.disruptions import disruption_of
 from ccf_operator.domain.nodes.ownership import UnrecordedNodes
 from ccf_operator.domain.nodes.sidecars import may_await_sidecar_volume
-from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.placement.departures import Outgoing, removal_order
 from ccf_operator.domain.quorum.node_verdict import is_behind, is_working
 from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes, unrecorded_nodes
@@ -47,6 +46,8 @@ class MembershipChanges:
     too_many: int = 0
     waiting: tuple[NodeRecord, ...] = ()
     """All joiners that wait to be trusted, including those whose turn has not come."""
+    may_be_waiting: tuple[NodeRecord, ...] = ()
+    """The joiners that may wait to be trusted, if the primary's node table was not read."""
     replacement: Replacement = field(default_factory=Replacement)
     replaced: tuple[str, ...] = ()
     abandoned: tuple[str, ...] = ()
@@ -58,13 +59,16 @@ class MembershipChanges:
         return (*self.ended, *self.spare[: self.too_many], *self.replaced)
 
 
-def staying_joiners(status: NetworkStatus, leader: NodeAnswers) -> list[NodeRecord]:
+def staying_joiners(context: ReadOnlyContext, observed: ServiceView, leader: NodeAnswers) -> list[NodeRecord]:
     """Return the service's joiners, without the retired ones.
 
     A retired node does not join again, but it counts toward the quorum until it is removable (CCF facts §7.2).
     """
-    retired = {row.node_id for row in leader.nodes if row.status == NodeStatus.RETIRED}
-    return [record for record in service_joiners(status) if record.node_id not in retired]
+    joiners, rows = service_joiners(context.status), leader.node_table
+    if rows is None:
+        # Only a node that was trusted presents the service's identity. If it is not trusted now, it may be retired.
+        return [r for r in joiners if r.node_id in observed.trusted or r.name not in observed.answers]
+    return [record for record in joiners if rows.get(record.node_id or "") != NodeStatus.RETIRED]
 
 
 def scale(
@@ -139,10 +143,10 @@ def membership_changes(
 ) -> MembershipChanges:
     """Return the changes that the members should vote on. `joiners` are the joiners in progress."""
     trusted = observed.trusted
-    status = {row.node_id: row.status for row in leader.nodes}
-    waiting = tuple(
-        r for r in joiners if r.stop is None and r.node_id is not None and status.get(r.node_id) == NodeStatus.PENDING
-    )
+    rows = leader.node_table
+    identified = tuple(r for r in joiners if r.stop is None and r.node_id is not None)
+    waiting = () if rows is None else tuple(r for r in identified if rows.get(r.node_id or "") == NodeStatus.PENDING)
+    may_be_waiting = identified if rows is None else ()
     able = (r for r in waiting if trust_objection(context.status, r) is None)
     responsive_first = [r.node_id or "" for r in sorted(able, key=lambda r: context.answers(r) is None)]
     in_turn = joiners_in_turn(responsive_first, trusted, copying_joiners(context, leader, trusted))
@@ -161,7 +165,7 @@ def membership_changes(
     spare = () if unrecorded.unidentified else tuple(_spare(context, observed, unrecorded))
     too_many = max(0, len(trusted) - len(unrecorded.foreign) - len(dead) - staying) if spare else 0
     abandoned = abandoned_rows(context.status, context.name, context.uid, leader.nodes)
-    return MembershipChanges(trust, tuple(dead), spare, too_many, waiting, abandoned=abandoned)
+    return MembershipChanges(trust, tuple(dead), spare, too_many, waiting, may_be_waiting, abandoned=abandoned)
 
 
 def _spare(context: ReadOnlyContext, observed: ServiceView, unrecorded: UnrecordedNodes) -> list[str]:
@@ -172,7 +176,7 @@ def _spare(context: ReadOnlyContext, observed: ServiceView, unrecorded: Unrecord
     unnoticed, and removing another node could then lose the quorum. Nodes with an incomplete ledger follow, then
     the nodes in crowded zones, and then the newest nodes. A foreign node is never removable.
     """
-    trusted, proposed = observed.trusted, proposed_by_operator_member(context.observation)
+    trusted, proposed = observed.trusted, removals_by_operator_member(context, observed)
     incomplete = _incomplete(context.status, trusted)
     removable = {node: (True, False, context.now, node) for node in unrecorded.own}
     removable |= {
@@ -185,22 +189,25 @@ def _spare(context: ReadOnlyContext, observed: ServiceView, unrecorded: Unrecord
         for record in context.status.live_nodes()
         if record.node_id is not None and record.node_id in trusted and record.name != observed.primary
     }
-    ranks = {node: (canonical(remove_node(node)) in proposed, *rank) for node, rank in removable.items()}
+    ranks = {node: (node in proposed, *rank) for node, rank in removable.items()}
     in_order = sorted(ranks, key=ranks.__getitem__, reverse=True)
     equally_urgent = [list(group) for _, group in groupby(in_order, key=lambda node: ranks[node][:3])]
     return removal_order(context, trusted, equally_urgent)
 
 
-def proposed_by_operator_member(observation: Observation) -> set[str]:
-    """Return the actions in the operator member's open proposals, in `canonical` form."""
-    own, governance = observation.operator_member, observation.governance
-    proposals = governance.proposals if governance is not None else ()
-    return {
-        canonical(action)
-        for one in proposals
-        if own is not None and one.proposer_id == own.member_id
-        for action in one.actions
-    }
+def removals_by_operator_member(context: ReadOnlyContext, observed: ServiceView) -> set[str]:
+    """Return the IDs of the trusted nodes whose removal the operator member has proposed.
+
+    If the proposals were not read, these are the nodes whose removal the rollout last asked for.
+    """
+    own, proposals = context.observation.operator_member, context.observation.open_proposals
+    if own is None:
+        return set()
+    if proposals is None:
+        rollout = context.observation.status.rollout
+        return set(rollout.remove) if rollout is not None else set()
+    actions = {canonical(action) for one in proposals if one.proposer_id == own.member_id for action in one.actions}
+    return {node for node in observed.trusted if canonical(remove_node(node)) in actions}
 
 
 def current_membership(context: ReadOnlyContext, observed: ServiceView) -> Membership | None:

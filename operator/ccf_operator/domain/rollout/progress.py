@@ -49,6 +49,7 @@ from ccf_operator.domain.rollout.pending_pods import describe_hold, is_expendabl
 from ccf_operator.domain.rollout.revisions import (
     nodes_to_replace,
     outgoing_nodes,
+    reprieved_nodes,
     revision_of,
     wanted_revision,
 )
@@ -84,22 +85,28 @@ class RolloutPlan:
 
 @dataclass(frozen=True)
 class NodesLeft:
-    """The nodes that remain to be replaced at the start of a reconcile, and whether a failed rollout can roll back."""
+    """The nodes that remain to be replaced at the start of a reconcile, and whether a failed rollout can roll back.
+
+    `reprieved` names the nodes that this reconcile no longer replaces as unhealthy.
+    """
 
     old: Sequence[NodeRecord]
     goes_back: bool
+    reprieved: frozenset[str] = frozenset()
 
 
 def find_nodes_left(context: ReadOnlyContext, observed: ServiceView) -> NodesLeft:
     """Return the remaining work of the rollout. The service must be open and have a primary."""
-    return NodesLeft(nodes_to_replace(context, observed), has_way_back(context))
+    return NodesLeft(nodes_to_replace(context, observed), has_way_back(context), reprieved_nodes(context, observed))
 
 
 def plan_rollout(context: ReadOnlyContext, observed: ServiceView, left: NodesLeft) -> RolloutPlan:
     """Return what the recorded rollout needs from this reconcile."""
     rollout = context.status.rollout
     if rollout is None or not (left.old or left.goes_back):
-        return RolloutPlan()
+        # The proposals are read after the nodes, so a proposal that is missing may have passed in between. The
+        # replacement stays until the next reconcile, which would find it trusted.
+        return RolloutPlan(surge=int(bool(left.reprieved) and _has_surge_node(context, observed)))
     return _plan_for_failed_node(context, observed, left.old) or _plan_for_working_nodes(
         context, observed, rollout, left
     )
@@ -210,6 +217,8 @@ def rollout_with_progress(
         rollout.phase, rollout.message = _progress(context, observed, changes, rollout)
     rollout.remove = list(changes.replaced)
     rollout.waiting = [node for node in _ids(changes.waiting) if node not in _ids(changes.trust)]
+    if not changes.ended and len(observed.trusted) >= context.spec.nodes:
+        rollout.waiting += _ids(changes.may_be_waiting)  # Otherwise, the plugin would trust them without a removal.
     rollout.paused = rollout.phase in (RolloutPhase.PAUSED, RolloutPhase.STOPPED)
     return rollout
 
@@ -330,8 +339,9 @@ def _new_rollout(
     """
     previous = next((made for made in map(revision_of, old) if made is not None and not made.is_same(to)), to)
     in_progress = before is not None and before.phase is not RolloutPhase.COMPLETE
-    rollback = False
+    rollback, unhealthy = False, []
     if before is not None and in_progress:
+        unhealthy = before.unhealthy_nodes  # Their removal may be proposed.
         good = before.to if before.rollback else before.previous
         rollback = good.is_same(to)
         previous = before.to if rollback else good
@@ -342,6 +352,7 @@ def _new_rollout(
         total=observation.spec.nodes,
         phase=RolloutPhase.STARTING_NODE,
         rollback=rollback,
+        unhealthy_nodes=[record.name for record in old if record.name in unhealthy],
         started_at=observation.now,
     )
 

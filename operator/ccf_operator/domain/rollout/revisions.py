@@ -14,10 +14,12 @@ from ccf_operator.ccf.governance.actions import remove_node
 from ccf_operator.ccf.governance.equivalence import canonical
 from ccf_operator.domain.cluster.expansion import is_of_another_class
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.membership.scaling import proposed_by_operator_member
+from ccf_operator.domain.membership.joiner_planning import service_joiners
+from ccf_operator.domain.membership.scaling import coming_joiners, removals_by_operator_member
 from ccf_operator.domain.nodes.disruptions import disruption_of
 from ccf_operator.domain.placement.departures import Outgoing
 from ccf_operator.domain.quorum.eviction_protection import runs_in_pending_pod
+from ccf_operator.domain.quorum.node_verdict import is_working
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.rollout.drained_machines import drained_machine
 from ccf_operator.domain.rollout.unhealthy_nodes import is_absent_for_long, is_unhealthy_for_long, is_worth_replacing
@@ -82,7 +84,7 @@ def replacement_cause(
         return ReplacementCause.ABSENT
     if is_worth_replacing(context, record):
         return ReplacementCause.UNHEALTHY
-    if is_proposed_as_unhealthy(context, record):
+    if is_proposed_as_unhealthy(context, observed, record):
         return ReplacementCause.REMOVAL_PROPOSED
     if drained_machine(context.observation.machines, record) is not None:
         return ReplacementCause.DRAINED
@@ -102,15 +104,34 @@ def replacement_cause(
     return None
 
 
-def is_proposed_as_unhealthy(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Return whether the current rollout found a node unhealthy or absent, and a member has proposed its removal."""
-    rollout, governance = context.status.rollout, context.observation.governance
+def is_proposed_as_unhealthy(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> bool:
+    """Return whether the current rollout found a node unhealthy or absent, and its removal may be proposed.
+
+    If the proposals were not read, that holds as soon as the node has a replacement that members could vote on. The
+    doubt ends with the next complete read, or with the replacement.
+    """
+    rollout, proposals = context.status.rollout, context.observation.open_proposals
     if rollout is None or rollout.phase is RolloutPhase.COMPLETE or record.name not in rollout.unhealthy_nodes:
         return False
-    if governance is None or governance.problem:
-        return record.node_id in rollout.remove
+    if proposals is None:
+        joiners = coming_joiners(service_joiners(context.status), observed.trusted)
+        return len(observed.trusted) > context.spec.nodes or any(joiner.node_id for joiner in joiners)
     removal = canonical(remove_node(record.node_id or ""))
-    return any(removal in map(canonical, proposal.actions) for proposal in governance.proposals)
+    return any(removal in map(canonical, proposal.actions) for proposal in proposals)
+
+
+def reprieved_nodes(context: ReadOnlyContext, observed: ServiceView) -> frozenset[str]:
+    """Return the names of the rollout's unhealthy nodes that have recovered, and whose removal is not proposed."""
+    rollout = context.status.rollout
+    if rollout is None or rollout.phase is RolloutPhase.COMPLETE or context.observation.open_proposals is None:
+        return frozenset()
+    return frozenset(
+        record.name
+        for record in context.status.live_nodes()
+        if record.name in rollout.unhealthy_nodes and record.node_id in observed.trusted
+        if is_working(observed, record, context.now) and not is_unhealthy_for_long(context, record)
+        if not is_proposed_as_unhealthy(context, observed, record)
+    )
 
 
 def volumes_to_set_aside(status: NetworkStatus, rollout_spec: Rollout) -> Iterator[tuple[VolumeRecord, str]]:
@@ -142,7 +163,7 @@ def nodes_to_replace(context: ReadOnlyContext, observed: ServiceView, *, rolls_b
 
 def _urgency(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> tuple[bool, bool, bool]:
     """Return a value that is smaller for a node that must be replaced sooner."""
-    is_proposed = canonical(remove_node(record.node_id or "")) in proposed_by_operator_member(context.observation)
+    is_proposed = record.node_id in removals_by_operator_member(context, observed)
     is_disrupted = record.name != observed.primary and disruption_of(record, context.pod(record))
     is_healthy = not is_disrupted and not is_unhealthy_for_long(context, record)
     return not is_proposed, is_healthy, drained_machine(context.observation.machines, record) is None

@@ -70,8 +70,8 @@ def _update_rollout(draft: Draft, service: ServiceView) -> RolloutPlan:
     if rollout is None or rollout.phase is RolloutPhase.COMPLETE or rollout.previous.is_same(rollout.to):
         status.current_revision = updated_current_revision(draft)
     plan = plan_rollout(draft, service, left)
-    if rollout is not None and plan.unhealthy:
-        rollout.unhealthy_nodes = sorted({*rollout.unhealthy_nodes, *plan.unhealthy})
+    if rollout is not None and (plan.unhealthy or left.reprieved):
+        rollout.unhealthy_nodes = sorted({*rollout.unhealthy_nodes, *plan.unhealthy} - left.reprieved)
     return plan
 
 
@@ -81,7 +81,7 @@ def ensure_nodes(draft: Draft, service: ServiceView, rollout: RolloutPlan = _NO_
     if target is None or leader is None or draft.status.service.certificate is None:
         return MembershipChanges()
     active = frozenset[str]().union(*(config.nodes for config in service.configs))
-    joiners = staying_joiners(draft.status, leader)
+    joiners = staying_joiners(draft, service, leader)
     _retire_removable(draft, leader, target)
     stop_failed_joiners(draft, joiners, service, active)
     for record in draft.status.nodes:  # The pod of a terminated node is kept only while it is part of the service.

@@ -24,7 +24,7 @@ from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
 from ccf_operator.domain.presentation.processor_advice import advise_on_refused_processor
 from ccf_operator.domain.quorum.node_verdict import has_failed, has_reliable_quorum
 from ccf_operator.domain.quorum.service import ServiceView, view_recorded_service
-from ccf_operator.domain.rollout.failed_nodes import is_due, joiner_without_room, would_free_room
+from ccf_operator.domain.rollout.failed_nodes import is_due, joiner_without_room, may_stop_for_room, would_free_room
 from ccf_operator.domain.rollout.unhealthy_nodes import Kept, tolerated_absence
 
 _ACTIONS = {AbsenceCause.HOST_DOWN: ActionKind.RELEASE_MACHINES, AbsenceCause.DISCONNECTED: ActionKind.FIX_NETWORK}
@@ -99,6 +99,11 @@ def _request_replacement(context: ReadOnlyContext, record: NodeRecord) -> Step:
     member = context.status.operator_member
     if member is None or not member.usable:
         plan += " The members must vote for the replacement."
+    elif would_free_room(context, record) and not may_stop_for_room(context, record):
+        plan += (
+            " Request a replacement only if another Kubernetes node has room. Otherwise, the operator removes the node "
+            "first, and it can no longer restore a quorum by returning."
+        )
     text = f"The other nodes form a quorum. {plan} To replace node {record.name} now, run:"
     return Step(text, commands.plugin("replace", record.name))
 
@@ -121,11 +126,18 @@ def advise_on_room(context: ReadOnlyContext) -> Message | None:
     if joiner is None or not failed:
         return None
     add = Step(f"No Kubernetes node has room for the new node {joiner.name}. Add one.")
-    record = next((record for record in failed if would_free_room(context, record)), None)
-    if record is None:
+    occupants = [record for record in failed if would_free_room(context, record)]
+    if not occupants:
         return for_person(ActionKind.REMOVE_OBSTACLE, add, targets=[f"Pod {joiner.name}"])
+    record = next((record for record in occupants if may_stop_for_room(context, record)), occupants[0])
     if is_stuck_terminating(context, record):
         return for_person(ActionKind.RELEASE_MACHINES, add, restart_machines([record]), targets=[record.name])
+    if not may_stop_for_room(context, record):
+        keep = Step(
+            f"Do not stop node {record.name} to make room. A new process on its Kubernetes node may have the same "
+            "fault, and the node can still restore a quorum if it returns."
+        )
+        return for_person(ActionKind.REMOVE_OBSTACLE, add, keep, targets=[f"Pod {joiner.name}"])
     observed = view_recorded_service(context)
     if observed.foreign_followers or not has_reliable_quorum(context, observed):
         return None  # The replies of a foreign node can be rejections.

@@ -8,13 +8,16 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.node_status import AbsenceCause, NodeRecord
+from ccf_operator.ccf.governance.actions import remove_node
+from ccf_operator.ccf.governance.equivalence import canonical
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import service_joiners
 from ccf_operator.domain.membership.known_to_primary import is_response_pending
 from ccf_operator.domain.membership.scaling import coming_joiners
 from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.nodes.machines import accepts_pods
+from ccf_operator.domain.nodes.unresponsive import is_unresponsive
 from ccf_operator.domain.quorum.node_verdict import NodeVerdict, has_failed, has_reliable_quorum, is_working, judge_node
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.rollout.revisions import ReplacementCause, replacement_cause
@@ -29,6 +32,9 @@ _CAUSES = {
     NodeVerdict.FAILED: _DECIDED | {ReplacementCause.ABSENT, ReplacementCause.UNHEALTHY, ReplacementCause.DRAINED},
 }
 """The causes for which a node that does not work is replaced. For any other cause, the rollout waits for the node."""
+
+_PROCESS_CAUSES = frozenset({AbsenceCause.HUNG, AbsenceCause.REJECTS_ENTRIES})
+"""The causes that a new process on the same Kubernetes node can repair."""
 
 
 def is_due(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> bool:
@@ -52,12 +58,61 @@ def may_begin_replacement(context: ReadOnlyContext, observed: ServiceView) -> bo
 def must_leave_first(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Return whether a failed node is removed and stopped first, because only its own Kubernetes node has room.
 
-    That takes two proposals, so it is done only if the operator member can make them.
+    That takes two proposals, so it is done only if the operator member can make them. Until the second, the service has
+    one voter less, and the failed node can no longer restore a quorum by returning.
     """
     member = context.status.operator_member
     if member is None or not member.usable or not has_failed(record, context.now):
         return False
-    return joiner_without_room(context) is not None and would_free_room(context, record)
+    if not would_free_room(context, record):
+        return False
+    if _is_removal_alone_proposed(context, record):
+        # The ballots must outlast a missed answer, and the recreation of a joiner that waits for a host.
+        return _is_requested(context, record) or _has_process_cause(record)
+    return joiner_without_room(context) is not None and may_stop_for_room(context, record)
+
+
+def may_stop_for_room(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a failed node may be given up before it has a replacement."""
+    return _is_requested(context, record) or is_process_at_fault(context, record)
+
+
+def is_process_at_fault(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether the evidence points to a node's process, and not to its disk, its host or the network.
+
+    A missed answer can make any fault look like a hung process, so a single reconcile is not enough.
+    """
+    if record.absence is None or not _has_process_cause(record) or _is_disk_in_doubt(context, record):
+        return False
+    if record.absence.cause is AbsenceCause.HUNG:
+        return is_unresponsive(record, context.now)
+    stored = context.observation.status.node(record.name)
+    return stored is not None and stored.absence is not None and stored.absence.cause is record.absence.cause
+
+
+def _has_process_cause(record: NodeRecord) -> bool:
+    return record.absence is not None and record.absence.cause in _PROCESS_CAUSES
+
+
+def _is_disk_in_doubt(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a node has a running `sync` container that does not report working syncs."""
+    pod = context.pod(record)
+    if pod is None or pod.syncer is None or not pod.syncer.running:
+        return False
+    report = context.observation.syncs.get(record.name)
+    return report is None or report.is_overdue or report.problem is not None
+
+
+def _is_requested(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    return record.name in context.spec.rollout.replace
+
+
+def _is_removal_alone_proposed(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    proposals = context.observation.open_proposals
+    if proposals is None:
+        return False  # The operator member signs nothing in such a reconcile.
+    removal = [canonical(remove_node(record.node_id or ""))]
+    return any(list(map(canonical, proposal.actions)) == removal for proposal in proposals)
 
 
 def would_free_room(context: ReadOnlyContext, record: NodeRecord) -> bool:

@@ -4,46 +4,31 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Callable
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from functools import cache
 
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.governance.messages import Action
-from ccf_operator.ccf.governance.state import GovernanceState, MemberState, ProposalState
 from ccf_operator.constitution.opening import POSSIBLE
 from ccf_operator.domain import effects as fx
-from ccf_operator.domain.governance.members import governance_target
 from ccf_operator.domain.observation import Observation, OperatorMemberView
 from ccf_operator.domain.quorum.quorum_loss import majority
 from unit.simulation.ccf_model import OPEN, RECOVERING, WAITING, Process, service_of, status_of
+from unit.simulation.consortium import MEMBER
 from unit.simulation.history import History, Violation
+from unit.simulation.kubernetes_model import Pod
 
-MEMBER, ALICE = "0e" * 32, "a1" * 32
 OPENING_ACTION = "transition_service_to_open"
 
 
-@dataclass
-class Consortium:
-    """The members and proposals of a network's services. This state lasts as long as the network."""
-
-    acknowledged: bool = False
-    open: list[tuple[str, ProposalState]] = field(default_factory=list)
-    """Open proposals, each with the key of its service."""
-    made: int = 0
-
-    def said(self, process: Process) -> GovernanceState:
-        """Return the governance state that a node reports."""
-        key = service_of(process.log)
-        return GovernanceState(
-            members=(
-                MemberState(ALICE, "Active", "PEM", recovers=True),
-                MemberState(MEMBER, "Active" if self.acknowledged else "Accepted", "PEM", recovers=False),
-            ),
-            recovery_threshold=1,
-            proposals=tuple(proposal for service, proposal in self.open if service == key),
-            service_status=status_of(process.log),
-        )
+def may_give_up(history: History, pod: Pod) -> bool:
+    """Return whether a node is listed for replacement, or has a fault that looks like one of its process."""
+    process = pod.process
+    is_silent = not history.responds_to_operator(pod)
+    has_known_disk_fault = process.waits_for_disk and pod.has_sync_container
+    is_at_fault = process.frozen or process.rejects_entries or (is_silent and not has_known_disk_fault)
+    return is_at_fault or pod.name in history.spec.rollout.replace
 
 
 class GovernedHistory(History):
@@ -55,7 +40,7 @@ class GovernedHistory(History):
     def __init__(self, nodes: int = 3, *, alone: bool = True, **spec: object) -> None:
         member = {"operatorMember": {"secretRef": {"name": "bank-operator"}}}
         super().__init__(nodes, max(5, nodes + 1), governance=member, **spec)
-        self.consortium = Consortium()
+        self.consortium.has_operator_member = True
         self.alone = alone
         self.late_now = False
         self.recorded: HighWaterMark | None = None
@@ -63,14 +48,9 @@ class GovernedHistory(History):
 
     def observe(self, between: Callable[[], object] = lambda: None) -> Observation:
         self.recorded = self.status.high_water_mark
-        observation = replace(
+        return replace(
             super().observe(between), operator_member=OperatorMemberView("bank-operator", MEMBER, evaluation=POSSIBLE)
         )
-        whom = governance_target(observation)
-        pod = self.cluster.pods.get(whom.name) if whom is not None else None
-        if pod is None or not self.responds_to_operator(pod) or pod.process is None:
-            return observation
-        return replace(observation, governance=self.consortium.said(pod.process))
 
     def trusted(self) -> frozenset[str]:
         """Return the IDs of the trusted CCF nodes."""
@@ -104,15 +84,14 @@ class GovernedHistory(History):
 
     def _propose(self, leader: Process, actions: tuple[Action, ...]) -> None:
         if not self.alone or any(action["name"] == OPENING_ACTION for action in actions):
-            self.consortium.made += 1
-            made = ProposalState(f"{self.consortium.made:064d}", MEMBER, "Open", frozenset(), actions)
-            self.consortium.open.append((service_of(leader.log) or "", made))
+            self.consortium.propose(leader, MEMBER, actions)
             return
         before, after = leader.nodes(), self._after(leader, actions)
         if after is not None:
             if after != before:
                 self._check_quorum_is_safe(before, after)
                 self._check_protection_is_kept(before, after)
+                self._check_no_voter_is_given_up(before, after)
             self._apply(leader, actions, after)
 
     def _apply(self, leader: Process, actions: tuple[Action, ...], after: frozenset[str]) -> None:
@@ -152,6 +131,14 @@ class GovernedHistory(History):
         staying = {pod.process.node_id for pod in self.processes() if pod.process and not pod.deleting}
         if not self.late_now and (after - before) & pending and (before - after - pending) & healthy & staying:
             raise Violation("a node in a Pending pod replaces a protected node")
+
+    def _check_no_voter_is_given_up(self, before: frozenset[str], after: frozenset[str]) -> None:
+        """Check that a running node leaves without a replacement only if a new process can help, or on request."""
+        if self.late_now or after - before or len(after) >= self.spec.nodes:
+            return
+        for pod in self.processes():
+            if pod.process.node_id in before - after and not may_give_up(self, pod):
+                raise Violation(f"{pod.name} is removed first, although its process is not at fault")
 
     def trust_and_remove(self) -> None:
         """Vote for the proposal in the status. No vote is requested if the operator member decides alone."""

@@ -10,6 +10,7 @@ import re
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import Phase
 from ccf_operator.model.names import NODE_PORT, OPERATOR_PORT
+from unit.simulation.governed import may_give_up
 from unit.simulation.hang_events import reconnect
 from unit.simulation.hang_history import POLL, HangHistory
 from unit.simulation.hang_invariants import commits, participants
@@ -178,6 +179,8 @@ def _delete_pods(history: HangHistory, advice: str) -> bool:
     if commits(history) and not commits(history, without=stopped):
         raise Violation(f"the status advises a step that destroys the quorum: {advice}")
     for pod in pods:
+        if "to make room" in advice and not may_give_up(history, pod):
+            raise Violation(f"the status advises giving up a voter whose process is not at fault: {advice}")
         history.delete_by_hand(pod.name)
     return bool(pods)
 

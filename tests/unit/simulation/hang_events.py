@@ -97,6 +97,34 @@ def _run_until(has_happened):
     return happen
 
 
+def _until_proposal(history, pick, how):
+    """Run until the status asks for a vote, and let a member propose it. The vote stays open."""
+    for _ in range(14):
+        history.step()
+        history.propose_node_changes()
+        if history.consortium.open:
+            break
+
+
+def _miss_answer(history, pick, how):
+    """One reconcile gets no answer from the primary or from one node, no node table, or no proposals."""
+    leader = history.leader()
+    nodes = [pod.process for pod in history.processes() if not pod.process.mute]
+    missed = {0: [node for node in nodes if node is leader], 1: nodes[pick % 4 :][:1]}.get(how % 4, [])
+    for node in missed:
+        node.mute = True
+    history.lists_nodes, history.consortium.lists_proposals = how % 4 != 2, how % 4 != 3
+    history.reconcile()
+    history.lists_nodes = history.consortium.lists_proposals = True
+    for node in missed:
+        node.mute = False
+
+
+def _outlast_start_deadline(history, pick, how):
+    history.pass_time(history.spec.recovery.start_deadline.total_seconds())
+    history.run(WAIT / 2)
+
+
 def _watch_closely(history, pick, how):
     """Reconcile every few seconds, so that the operator decides while the poll of a hung node is pending."""
     for _ in range(3 + how % 3):
@@ -129,6 +157,8 @@ _HARMLESS = {
     "until removal": _run_until(lambda status: any(record.stop is StopReason.RETIRED for record in status.nodes)),
     "until attempt": _run_until(lambda status: status.attempt is not None),
     "until winner": _run_until(lambda status: status.attempt is not None and status.attempt.winner is not None),
+    "until proposal": _until_proposal,
+    "outlast deadline": _outlast_start_deadline,
     "run briefly": lambda history, pick, how: history.run(WAIT / 2),
     "watch closely": _watch_closely,
     "crash operator": _crash_operator,
@@ -138,6 +168,7 @@ _HANDLERS = {
     **_HARMLESS,
     "exit": _on_working_node(lambda history, pod: history.kill(pod.name)),
     "hide": _set("mute"),
+    "miss answer": _miss_answer,
     "flap": _flap,
     "hang newest": _hang_newest,
     "cut all off": _cut_all_off,

@@ -9,6 +9,7 @@ from ccf_operator.api.node_status import StopReason
 from ccf_operator.domain.effects import LabelPod, SetGovernanceLabel, SetPrimaryLabel
 from ccf_operator.model import labels
 from unit.simulation.ccf_model import OPEN, Process, last_tx_id, majority_of, service_of, status_of
+from unit.simulation.consortium import REMOVE, TRUST, nodes_in
 from unit.simulation.invariants import Invariants
 from unit.simulation.kubernetes_model import Violation
 
@@ -52,6 +53,8 @@ class HangInvariants(Invariants):
         """When each hung process stopped running, by pod."""
         self._elected_at: dict[tuple[str, int], datetime] = {}
         """When each primary was first seen, by its ID and view."""
+        self._proposed_in: dict[str, int] = {}
+        """The generation of the spec in which each proposal was first seen, by its ID."""
 
     def record_fault(self) -> None:
         self._undisturbed_attempt = None
@@ -63,6 +66,8 @@ class HangInvariants(Invariants):
         self._record_removals(history)
         self._volume_has_one_writer(history)
         self._record_hangs_and_elections(history)
+        for _, proposal in history.consortium.open:
+            self._proposed_in.setdefault(proposal.proposal_id, history.generation)
 
     def check_written(self, history) -> None:
         self._record_removals(history)
@@ -72,6 +77,8 @@ class HangInvariants(Invariants):
         self._running_nodes_keep_their_records(history)
         self._removed_nodes_do_not_serve(history)
         self._working_nodes_do_not_count_as_absent(history)
+        self._replacements_stay_during_a_vote(history)
+        self._waiting_for_a_host_is_no_failure(history)
         super().check_written(history)
 
     # Timed fencing
@@ -122,6 +129,35 @@ class HangInvariants(Invariants):
             raise Violation(f"a timed fencing needs an approval: {attempt.possible_loss}")
         if attempt.winner is not None:
             history.counts["timed fencing, then a winner without a further fault"] += 1
+
+    # Repairs do no harm
+
+    def _replacements_stay_during_a_vote(self, history) -> None:
+        """The last ballot would remove a running node and trust a terminated one."""
+        status = history.status
+        for service, proposal in history.consortium.open:
+            is_current = self._proposed_in.get(proposal.proposal_id) == history.generation
+            old = [status.by_node_id(node) for node in nodes_in(proposal.actions, REMOVE)]
+            if service != status.service.public_key or not is_current or status.rollout is None:
+                continue
+            if not any(record is not None and record.ended is None and record.stop is None for record in old):
+                continue
+            history.counts["reconcile during a vote on a replacement"] += 1
+            for joiner in filter(None, map(status.by_node_id, nodes_in(proposal.actions, TRUST))):
+                if joiner.stop is StopReason.NOT_NEEDED and self._nodes[joiner.name].stop is None:
+                    raise Violation(f"{joiner.name} is stopped while the members vote on it")
+
+    def _waiting_for_a_host_is_no_failure(self, history) -> None:
+        status, rollout = history.status, history.status.rollout
+        if rollout is not None and not rollout.previous.is_same(rollout.to):
+            return  # The changed spec may be what no host can run.
+        for record in status.nodes:
+            known, claim = self._nodes.get(record.name), history.cluster.claims.get(record.volume)
+            is_given_up = record.stop is StopReason.NOT_STARTED and known is not None and known.stop is None
+            if is_given_up and record.machine is None and claim is not None and claim.machine is None:
+                history.counts["joiner recreated while it waits for a host"] += 1
+                if status.join_failures is not None and status.join_failures.node == record.name:
+                    raise Violation(f"{record.name} counts as a failure, although it only waits for a host")
 
     # Traffic
 

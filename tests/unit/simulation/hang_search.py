@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 import gc
 import traceback
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from random import Random
 
 from unit.simulation.events import Event
@@ -68,11 +68,23 @@ def _random_plot(random: Random, nodes: int) -> list[tuple[str, ...]]:
     return random.choice([replacement, stuck] * 3 + others)
 
 
+def _slow_repair(random: Random, setup: Setup) -> tuple[Setup, list[tuple[str, ...]]]:
+    """Return a setup and a plot in which a replacement waits for the members' votes, or for a host."""
+    start, missed = [tuple(HANGS), ("write",)], ("miss answer",)
+    if random.random() < 0.5:
+        vote = [("until proposal",), ("end hangs", "end hangs", "pass"), missed, ("passes",), missed, ("run briefly",)]
+        return replace(setup, operator_member=False, spare_hosts=1), [*start, *vote]
+    wait = [("until joiner",), ("run briefly",), (*missed, "outlast deadline"), ("exit", "run"), ("end hangs", "run")]
+    return replace(setup, nodes=3, spare_hosts=0), [*start, *wait]
+
+
 def script_of(seed: int) -> Script:
     random = Random(seed)
     setup = _random_setup(random)
     themes = random.sample(_THEMES, 2) + [_CLOUD] * setup.cloud
     plot = _random_plot(random, setup.nodes)
+    if seed % 5 == 0:  # This draws no number, so the other seeds keep their histories.
+        setup, plot = _slow_repair(random, setup)
     if random.random() < 0.25:
         plot += [("run",), *_random_plot(random, setup.nodes)]
     for _ in range(random.randrange(4)):

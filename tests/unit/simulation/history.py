@@ -17,6 +17,7 @@ from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus, Phase
+from ccf_operator.ccf.governance.actions import remove_node, since_yesterday, transition_node_to_trusted
 from ccf_operator.ccf.node_responses import ConnectionFailure, NodeAnswers
 from ccf_operator.controller.execute.refused_effects import RefusedEffects, dependencies, refusal
 from ccf_operator.controller.observe.node_poller import NODE_POLL_TIMEOUT
@@ -24,6 +25,7 @@ from ccf_operator.controller.observe.observer import LONGEST_GAP
 from ccf_operator.domain import effects as fx
 from ccf_operator.domain.decide import Plan, decide
 from ccf_operator.domain.governance.endpoint import service_for_members
+from ccf_operator.domain.governance.members import governance_target
 from ccf_operator.domain.nodes.termination import may_be_running, may_have_run_unseen
 from ccf_operator.domain.observation import (
     ContainerView,
@@ -54,6 +56,7 @@ from unit.simulation.ccf_model import (
     digest,
     status_of,
 )
+from unit.simulation.consortium import ALICE, Consortium
 from unit.simulation.invariants import Invariants
 from unit.simulation.kubernetes_model import IMAGE, IMAGES, PULLED, Kubernetes, Pod, Violation
 from unit.simulation.status_invariants import (
@@ -95,6 +98,9 @@ class History:
         self.gone = False
         self.ccf = Ccf()
         self.cluster = Kubernetes(self.ccf, machines)
+        self.consortium = Consortium()
+        self.lists_nodes = True
+        """Whether requests for the node table succeed."""
         self.status = NetworkStatus()
         self.committed: dict[int, Entry] = {}
         """The entries that clients saw committed, by seqno."""
@@ -160,7 +166,7 @@ class History:
         pods, claims, machines = self.cluster.pod_views(), self.cluster.claim_views(), self.cluster.machine_views()
         running = [pod for pod in self.cluster.pods.values() if self._is_polled(pod)]
         between()
-        return Observation(
+        observation = Observation(
             now=self.now,
             namespace="default",
             name="bank",
@@ -192,6 +198,15 @@ class History:
             syncs=self.cluster.sync_reports(self.now),
             operator=OperatorView(pods=len(running), networks=2, unreached_since=self.cut_off_since),
         )
+        return self._with_governance(observation)
+
+    def _with_governance(self, observation: Observation) -> Observation:
+        """Read the members and the proposals from the node that the real observer queries, if there is one."""
+        target = governance_target(observation)
+        pod = self.cluster.pods.get(target.name) if target is not None else None
+        if pod is None or pod.process is None or not self.responds_to_operator(pod):
+            return observation
+        return replace(observation, governance=self.consortium.said(pod.process))
 
     def _is_polled(self, pod: Pod) -> bool:
         """Return whether the operator polls a pod. It polls a rejected pod only if it knows the node's ID."""
@@ -215,6 +230,8 @@ class History:
             found = "12345678" if pod.impostor else process.node_id[:8]
             return NodeAnswers(impostor=True, problem=f"expected node {known[:8]}, found node {found}")
         answers = self._slow_poll_result(process) or self.ccf.answers(process)
+        if not self.lists_nodes:
+            answers = replace(answers, nodes=())
         is_read = answers.network is not None and (record is None or record.platform is None)
         return replace(answers, platform=pod.platform) if is_read else answers
 
@@ -521,14 +538,27 @@ class History:
             self.ccf.spread(leader)
 
     def trust_and_remove(self) -> None:
-        """The members apply the node changes that the status requests, in one proposal."""
+        """The members apply the node changes that the status requests, in one proposal. They withdraw any other."""
+        if (nodes := self._requested_nodes()) is not None:
+            self.consortium.open.clear()
+            self.ccf.change_nodes(self.leader(), nodes)
+
+    def propose_node_changes(self) -> None:
+        """A member proposes the node changes that the status requests. The others have yet to vote."""
+        if (nodes := self._requested_nodes()) is not None:
+            leader, since = self.leader(), since_yesterday(self.now.timestamp())
+            trust = (transition_node_to_trusted(node, since) for node in sorted(nodes - leader.nodes()))
+            self.consortium.propose(leader, ALICE, (*map(remove_node, sorted(leader.nodes() - nodes)), *trust))
+
+    def _requested_nodes(self) -> frozenset[str] | None:
+        """Return the trusted nodes after the changes that the status requests, or None if it requests none."""
         leader = self.leader()
         if (
             leader is None
             or status_of(leader.log) != OPEN
             or not self.requires_action(ActionKind.TRUST_OR_REMOVE_NODES)
         ):
-            return
+            return None
         status = self.status.model_dump(
             mode="json", by_alias=True, include={"required_action", "nodes", "configuration"}
         )
@@ -539,8 +569,7 @@ class History:
         # For a node without a known pod, an administrator is asked, and the target is the node's ID.
         removed = {*node_ids_to_remove(status), *self.status.required_action.targets}
         nodes = (leader.nodes() | trusted) - removed
-        if nodes != leader.nodes():  # Trusting a node again changes nothing.
-            self.ccf.change_nodes(leader, nodes)
+        return nodes if nodes != leader.nodes() else None  # Trusting a node again changes nothing.
 
     # Administrator decisions
 

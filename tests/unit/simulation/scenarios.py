@@ -615,6 +615,7 @@ def an_impostor_answers() -> None:
 
 def members_are_slow() -> None:
     history = awaiting_members()
+    history.reconcile()  # The advice changes once, when the operator has read the members.
     step = history.status.next_step
     for _ in range(20):
         history.pass_time(10**5)

@@ -10,7 +10,7 @@ from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.ccf.governance.actions import remove_node
 from ccf_operator.ccf.governance.state import ProposalState
-from unit.simulation import governed, scenarios
+from unit.simulation import consortium, governed, scenarios
 from unit.simulation.ccf_model import Generation, Process, service_of
 from unit.simulation.history import History
 from unit.simulation.running_service import backups, primary, wait
@@ -130,7 +130,7 @@ def test_the_operator_member_withdraws_its_proposal_to_remove_a_foreign_node() -
     """An earlier release of the operator made such proposals."""
     history = governed.opened(alone=False)
     foreign = join_by_hand(history)
-    proposal = ProposalState("ab" * 32, governed.MEMBER, "Open", frozenset(), (remove_node(foreign.node_id),))
+    proposal = ProposalState("ab" * 32, consortium.MEMBER, "Open", frozenset(), (remove_node(foreign.node_id),))
     history.consortium.open.append((history.status.service.public_key, proposal))
     follow_advice(history)
     assert history.consortium.open == []

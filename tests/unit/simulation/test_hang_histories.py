@@ -42,7 +42,22 @@ def test_histories_reach_the_states_that_their_invariants_check(steps, counted):
     assert history.counts[counted]
 
 
+def test_history_keeps_a_replacement_during_a_vote():
+    steps = "cut off", "until proposal", "end hangs", "run briefly", ("miss answer", 0, 3), "run briefly"
+    history, error = play(Script(Setup(operator_member=False), event_sequence(*steps)))
+    assert error is None
+    assert history.counts["reconcile during a vote on a replacement"]
+
+
+def test_history_counts_no_failure_while_a_joiner_waits_for_a_host():
+    steps = "hang", "until joiner", "run briefly", "outlast deadline"
+    history, error = play(Script(Setup(operator_member=False, spare_hosts=0), event_sequence(*steps)))
+    assert error is None
+    assert history.counts["joiner recreated while it waits for a host"]
+
+
 _REGRESSIONS = {
+    "cut_off_without_spare_host": Script(Setup(spare_hosts=0), event_sequence("cut off", ("run", 0, 7))),
     "loser_on_hung_disk": Script(Setup(spare_hosts=0), event_sequence("hang disk", "hang disk"), patience=2),
     "recovered_node_on_dead_host": Script(
         Setup(), event_sequence(("hang disk", 5, 3), ("reboot", 30, 1), ("run", 0, 1), ("dead host", 17, 0)), patience=2

@@ -31,6 +31,7 @@ class Outcome(StrEnum):
     BAD_PLAN = "BadPlan"
     FAILED = "Failed"
     NO_ROOM = "NoRoom"
+    DISK_ERROR = "DiskError"
     NO_SNAPSHOT = "NoSnapshot"
     NEWER_FORMAT = "NewerFormat"
 
@@ -48,7 +49,7 @@ class ExitCode(IntEnum):
     WRITTEN = 7
     NO_ROOM = 8
     DISK_ERROR = 9
-    """A scrubber found that the disk or its file system has failed."""
+    """The disk or its file system has failed. For a node's init container, a read-only volume counts too."""
     NO_SNAPSHOT = 10
     """A joining node requires a snapshot and could not get one."""
     NEWER_FORMAT = 11

@@ -27,6 +27,13 @@ WRITTEN_BY_CCF = 256 << 10
 FILES_CREATED_BY_CCF = 16
 """A generous count of the files that a node creates until its service is open."""
 
+_OUTCOMES: dict[int | None, Outcome] = {
+    errno.ENOSPC: Outcome.NO_ROOM,
+    errno.EDQUOT: Outcome.NO_ROOM,
+    errno.EIO: Outcome.DISK_ERROR,
+    errno.EROFS: Outcome.DISK_ERROR,
+}
+
 
 class NoRoom(OSError):
     """A volume is too full. `missing` is the number of additional bytes that must be free."""
@@ -40,7 +47,7 @@ def report_failure(error: OSError, generation: int | None) -> Report:
     """Build the report for an error. If the disk is full, the report says so and includes any known shortfall."""
     if isinstance(error, NoRoom):
         return Report(Outcome.NO_ROOM, generation, error=str(error), missing_bytes=error.missing)
-    outcome = Outcome.NO_ROOM if error.errno in (errno.ENOSPC, errno.EDQUOT) else Outcome.FAILED
+    outcome = _OUTCOMES.get(error.errno, Outcome.FAILED)
     return Report(outcome, generation, error=f"{type(error).__name__}: {error}")
 
 

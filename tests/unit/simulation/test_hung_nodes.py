@@ -352,15 +352,22 @@ def test_joiners_that_die_while_they_catch_up_get_a_backoff():
     assert 3 <= killed <= 10
 
 
-def test_read_only_spare_volume_does_not_block_later_joiners():
+@pytest.mark.parametrize(
+    ("exit_code", "outcome", "error"),
+    [
+        pytest.param(9, "DiskError", "The wording does not matter", id="current release"),
+        pytest.param(1, "Failed", "OSError: [Errno 30] Read-only file system", id="pod of release 0.5.0"),
+    ],
+)
+def test_read_only_spare_volume_does_not_block_later_joiners(exit_code, outcome, error):
     history = production_network("aabbcc")
     crashed, stage = history.cluster.pods[backups(history)[0].pod], history.cluster._stage
 
     def stage_unless_read_only(pod):
         if pod.volume != crashed.volume:
             return stage(pod)
-        report = {"version": 1, "outcome": "Failed", "error": "OSError: [Errno 30] Read-only file system"}
-        pod.stage_code, pod.stage_message = 1, json.dumps(report)
+        report = {"version": 1, "outcome": outcome, "error": error}
+        pod.stage_code, pod.stage_message = exit_code, json.dumps(report)
         return None
 
     history.cluster._stage = stage_unless_read_only

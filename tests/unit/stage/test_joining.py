@@ -68,7 +68,13 @@ def stage_joiner(volume: Path, generation: int, history: dict[str, Any], receive
 
 @pytest.mark.parametrize(
     ("error", "outcome"),
-    [(errno.ENOSPC, Outcome.NO_ROOM), (errno.EDQUOT, Outcome.NO_ROOM), (errno.EIO, Outcome.FAILED)],
+    [
+        (errno.ENOSPC, Outcome.NO_ROOM),
+        (errno.EDQUOT, Outcome.NO_ROOM),
+        (errno.EIO, Outcome.DISK_ERROR),
+        (errno.EROFS, Outcome.DISK_ERROR),
+        (errno.EACCES, Outcome.FAILED),
+    ],
 )
 def test_full_disk_and_io_error_have_different_outcomes(target: Path, error: int, outcome: Outcome) -> None:
     def receive(_request: HistoryRequest, _generation: Path) -> bool:

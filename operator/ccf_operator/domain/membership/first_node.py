@@ -15,7 +15,7 @@ from ccf_operator.domain.nodes.pod_progress import has_waited_too_long, may_have
 from ccf_operator.domain.nodes.termination import describe_ccf_failure, may_have_run_unseen
 from ccf_operator.domain.spec_digests import first_node_digest, storage_digest
 
-STAGE_BROKE = frozenset({ExitCode.FAILED, ExitCode.NO_ROOM, 137, 143})
+STAGE_BROKE = frozenset({ExitCode.FAILED, ExitCode.NO_ROOM, ExitCode.DISK_ERROR, 137, 143})
 """The exit codes of `stage` that indicate a disk problem or an external stop, and not a refusal of the volume's data.
 """
 

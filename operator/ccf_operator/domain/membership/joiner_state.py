@@ -241,7 +241,8 @@ def _judge_terminated(status: NetworkStatus, record: NodeRecord, ended: Ended) -
     volume = status.volume(record.volume)
     if volume is not None and volume.lineage and found_broken_disk(ended):
         return JoinerState.SPARE_BROKEN, f"Volume {volume.name} is read-only, or its disk has failed."
-    is_stage_error = ended.never_ran is NeverRan.STAGE_FAILED and ended.exit_code == ExitCode.FAILED
+    is_error = ended.exit_code in (ExitCode.FAILED, ExitCode.DISK_ERROR)
+    is_stage_error = ended.never_ran is NeverRan.STAGE_FAILED and is_error
     state = JoinerState.STAGE_FAILED if is_stage_error and record.generation > 0 else JoinerState.ENDED
     return state, describe_termination(ended)
 

@@ -172,10 +172,12 @@ def found_no_room(ended: Ended) -> bool:
 
 
 def found_broken_disk(ended: Ended) -> bool:
-    """Return whether the `stage` container failed with EROFS or EIO. All releases report those only as text."""
-    errors = ("Read-only file system", "Input/output error")
-    is_stage_error = ended.never_ran is NeverRan.STAGE_FAILED and ended.exit_code == ExitCode.FAILED
-    return is_stage_error and any(error in (ended.message or "") for error in errors)
+    """Return whether the `stage` container failed because the volume is read-only, or its disk has failed."""
+    if ended.never_ran is not NeverRan.STAGE_FAILED:
+        return False
+    if ended.exit_code == ExitCode.FAILED:  # Pods of releases up to 0.5.0 report this only as text.
+        return any(error in (ended.message or "") for error in ("Read-only file system", "Input/output error"))
+    return ended.exit_code == ExitCode.DISK_ERROR
 
 
 def found_no_snapshot(ended: Ended) -> bool:

@@ -116,6 +116,20 @@ spec:
                 x-kubernetes-validations:
                 - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                   message: Use a name with only lower-case letters, digits, '-' and '.'.
+              stoppedNodes:
+                description: With Abort, the nodes with aliveEvidence in status.nodes that you have stopped. The operator
+                  discards that evidence. If a named node still runs, a recovery can fork the service. If no attempt can be
+                  aborted, the decision has no other effect. Copy the manifest and its token from status.nextStep.
+                type: array
+                minItems: 1
+                maxItems: 100
+                items:
+                  type: string
+                  maxLength: 253
+                  x-kubernetes-validations:
+                  - rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                    message: Use a name with only lower-case letters, digits, '-' and '.'.
+                x-kubernetes-list-type: atomic
               fencedSite:
                 description: With Failover, the site in status.archive.activeSite. By naming it, you confirm that its CCF
                   nodes have stopped and cannot restart.
@@ -146,6 +160,8 @@ spec:
               message: 'The actions Exclude and Pin require a volume. Add volume: <name of the PVC>.'
             - rule: '!has(self.volume) || self.action in [''Exclude'', ''Pin'', ''Adopt'']'
               message: Only the actions Exclude, Pin and Adopt accept a volume. Remove volume, or use one of these actions.
+            - rule: '!has(self.stoppedNodes) || self.action == ''Abort'''
+              message: Only the action Abort accepts stoppedNodes. Remove stoppedNodes, or use that action.
             - rule: (self.action == 'Failover') == has(self.fencedSite)
               message: The action Failover requires fencedSite, and no other action accepts it. Fence the site that status.archive.activeSite
                 names, and then set fencedSite to its name.

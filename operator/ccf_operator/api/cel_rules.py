@@ -680,6 +680,10 @@ DECISION_RULES: dict[str, tuple[Rule, ...]] = {
             "Only the actions Exclude, Pin and Adopt accept a volume. Remove volume, or use one of these actions.",
         ),
         Rule(
+            "!has(self.stoppedNodes) || self.action == 'Abort'",
+            "Only the action Abort accepts stoppedNodes. Remove stoppedNodes, or use that action.",
+        ),
+        Rule(
             "(self.action == 'Failover') == has(self.fencedSite)",
             "The action Failover requires fencedSite, and no other action accepts it. Fence the site that "
             "status.archive.activeSite names, and then set fencedSite to its name.",

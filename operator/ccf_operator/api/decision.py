@@ -52,6 +52,7 @@ class DecisionState(StrEnum):
 NetworkName = Annotated[str, StringConstraints(min_length=1, max_length=40)]
 Token = Annotated[str, StringConstraints(min_length=1, max_length=100)]
 VolumeName = Annotated[str, StringConstraints(pattern=OBJECT_NAME_PATTERN, max_length=253)]
+NodeName = Annotated[str, StringConstraints(pattern=OBJECT_NAME_PATTERN, max_length=253)]
 Reason = Annotated[str, StringConstraints(max_length=1000)]
 
 
@@ -84,6 +85,14 @@ class CCFRecoveryDecisionSpec(ApiModel):
         default=None,
         description="Name of the PVC to Exclude or Pin. With Adopt, if the orphaned volumes belong to several "
         "services, a PVC of the service to recover.",
+    )
+    stopped_nodes: list[NodeName] | None = Field(
+        default=None,
+        min_length=1,
+        max_length=100,
+        description="With Abort, the nodes with aliveEvidence in status.nodes that you have stopped. The operator "
+        "discards that evidence. If a named node still runs, a recovery can fork the service. If no attempt can be "
+        "aborted, the decision has no other effect. Copy the manifest and its token from status.nextStep.",
     )
     fenced_site: SiteName | None = Field(
         default=None,

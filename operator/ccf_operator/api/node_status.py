@@ -604,8 +604,8 @@ class NodeRecord(StatusModel):
     alive_evidence: str | None = Field(
         default=None,
         description="Evidence that the node is still running even though it was declared terminated. The operator "
-        "then distrusts such a declaration about its Kubernetes node until it is withdrawn and made again, or until "
-        "you abort the attempt.",
+        "then distrusts every such declaration about its Kubernetes node. The evidence ends when the kubelet reports "
+        "the termination, when the node runs normally again, or when an Abort decision names it in stoppedNodes.",
     )
     released: Internal[bool] = Field(
         default=False,

@@ -81,7 +81,10 @@ EXAMPLES: dict[str, dict[str, str]] = {
     "recovery pin": {"Recover from a specific volume": "recovery pin bank bank-ledger-0f1e2-1"},
     "recovery exclude": {"Skip a volume that is out of date": "recovery exclude bank bank-ledger-0f1e2-2"},
     "recovery start": {"Stop the service to rehearse a recovery": 'recovery start bank --reason "Rehearsal"'},
-    "recovery abort": {"Pause while you look for a missing disk": 'recovery abort bank --reason "Restoring a disk"'},
+    "recovery abort": {
+        "Pause while you look for a missing disk": 'recovery abort bank --reason "Restoring a disk"',
+        "Confirm that you stopped a node that outlived a taint": "recovery abort bank --stopped-node bank-0f1e2-1",
+    },
     "recovery resume": {"Allow a new attempt": "recovery resume bank"},
     "recovery adopt": {"Recover from the volumes of a deleted network or a restored backup": "recovery adopt bank"},
     "recovery ignore": {"Start an empty service instead": 'recovery ignore bank --reason "Old test data"'},

@@ -9,7 +9,7 @@ import json
 import re
 import shlex
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from ccf_operator.model import labels
@@ -50,6 +50,11 @@ def plugin_command(*words: str) -> str:
     return kubectl_command("ccf", *words)
 
 
+def stopped_node_flags(nodes: Iterable[str]) -> list[str]:
+    """Return the arguments of `recovery abort` that name these nodes as stopped."""
+    return [word for node in nodes for word in ("--stopped-node", node)]
+
+
 def _echo(value: object) -> str:
     return f"echo {shlex.quote(json.dumps(value))}"
 
@@ -81,13 +86,23 @@ class NetworkCommands:
         """Return the command that writes a proposal to a file and submits it."""
         return f"{_echo(proposal)} > {shlex.quote(file)} && {self.plugin('propose', file)}"
 
-    def decide(self, action: str, token: str, *, volume: str | None = None, fenced_site: str | None = None) -> str:
+    def decide(
+        self,
+        action: str,
+        token: str,
+        *,
+        volume: str | None = None,
+        fenced_site: str | None = None,
+        stopped_nodes: Sequence[str] = (),
+    ) -> str:
         """Return the command that creates a CCFRecoveryDecision."""
-        spec = {"network": self.network, "token": token, "action": action}
+        spec: dict[str, object] = {"network": self.network, "token": token, "action": action}
         if volume is not None:
             spec["volume"] = volume
         if fenced_site is not None:
             spec["fencedSite"] = fenced_site
+        if stopped_nodes:
+            spec["stoppedNodes"] = list(stopped_nodes)
         decision = {
             "apiVersion": labels.API_VERSION,
             "kind": labels.DECISION_KIND,

@@ -17,6 +17,7 @@ from unit.simulation.kubernetes_model import Machine, Pod
 from unit.simulation.late_votes import late_vote
 from unit.simulation.platform_events import PLATFORM
 from unit.simulation.power_events import POWER
+from unit.simulation.signs_of_life import DECISIONS, flap
 
 REFUSABLE: tuple[type[fx.Effect], ...] = (
     fx.CreateNode,
@@ -354,6 +355,7 @@ EVENT_HANDLERS: dict[str, Callable[[History, int, int], None]] = {
     "operator cut off": _disconnect_operator,
     "believed gone": _declare_hosts_lost,
     "came back": _reconnect_hosts,
+    "nodes answer briefly": flap,
     "late": lambda history, pick, how: history.apply_delayed_effects(),
     "time": lambda history, pick, how: history.pass_time((1, 35, 130, 700)[how % 4]),
     "accept": lambda history, pick, how: history.accept(),
@@ -369,11 +371,12 @@ EVENT_HANDLERS: dict[str, Callable[[History, int, int], None]] = {
     "start": lambda history, pick, how: history.start_recovery(),
     "decide": _decide,
     "decide late": _decide_late,
+    **DECISIONS,
     **IN_USE_DELETIONS,
     **PLATFORM,
 }
 
-ADMINISTRATOR_EVENTS = frozenset({"decide", "decide late", "start"})
+ADMINISTRATOR_EVENTS = frozenset({"decide", "decide late", "start", *DECISIONS})
 STATUS_FAULTS = frozenset({"lose status", *STATUS_EDITS})
 """Events that can erase proof of termination, so that an administrator may have to start the recovery."""
 LOSSY = frozenset({"power cut", "lose claim", "damage", "lie", "take finalizer", *IN_USE_DELETIONS}) | STATUS_FAULTS

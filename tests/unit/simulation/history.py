@@ -59,6 +59,7 @@ from unit.simulation.ccf_model import (
 from unit.simulation.consortium import ALICE, Consortium
 from unit.simulation.invariants import Invariants
 from unit.simulation.kubernetes_model import IMAGE, IMAGES, PULLED, Kubernetes, Pod, Violation
+from unit.simulation.signs_of_life import Rechecks, SignsOfLife, stop_and_name_as_advised
 from unit.simulation.status_invariants import (
     assert_pending_pods_are_reported,
     assert_refusals_are_reported,
@@ -143,6 +144,8 @@ class History:
         self.statuses: list[NetworkStatus] = []
         """Every status written since the status was last lost, oldest first."""
         self.invariants = Invariants()
+        self.rechecks = Rechecks()
+        self.signs_of_life = SignsOfLife()
         self.watched_since: datetime | None = None
         self._observed_at = self.now
 
@@ -194,6 +197,7 @@ class History:
                 for pod in running
                 if pod.process is not None and (pod.process.alive or not self._reachable(pod))
             },
+            responding_without_pod=self.rechecks.latest(self, pods),
             watched_since=self._updated_watch(),
             syncs=self.cluster.sync_reports(self.now),
             operator=OperatorView(pods=len(running), networks=2, unreached_since=self.cut_off_since),
@@ -256,10 +260,13 @@ class History:
 
     def responds_to_operator(self, pod: Pod) -> bool:
         """Whether a pod's own node answers the operator."""
-        process, there = pod.process, self.cluster.pods.get(pod.name) is pod
+        return self.cluster.pods.get(pod.name) is pod and self._is_polled(pod) and self.can_answer(pod)
+
+    def can_answer(self, pod: Pod) -> bool:
+        """Whether a node would answer the operator at its address, even if its pod is gone."""
+        process = pod.process
         observed = process is not None and process.runs and not process.mute and not process.answers_after
-        observed = observed and not pod.impostor
-        return there and self._is_polled(pod) and observed and self._reachable(pod) and self.cut_off_since is None
+        return observed and not pod.impostor and self._reachable(pod) and self.cut_off_since is None
 
     def _reachable(self, pod: Pod) -> bool:
         return pod.machine is not None and self.cluster.machines[pod.machine].on
@@ -287,6 +294,7 @@ class History:
                 self.statuses.append(plan.status)
             self.status = _as_persisted(plan.status) if self.asked % 8 == 0 else plan.status
             self.invariants.check_written(self)
+            self.signs_of_life.check(self, observation)
             self.decided |= {effect for effect in plan.effects if isinstance(effect, fx.PublishEvent)}
             left_behind = [(effect, self.status) for effect in self._do(plan, observation, stop_after)]
             is_refused = any(isinstance(one.effect, fx.SetServiceLabel) for one in self.refusals.standing)
@@ -573,13 +581,13 @@ class History:
 
     # Administrator decisions
 
-    def decide(self, action: Action, *, volume: str | None = None, token: str | None = None) -> None:
+    def decide(self, action: Action, *, token: str | None = None, **fields: object) -> None:
         """Create a decision for the current token, or for the given `token`."""
         shown = self.shown_token()
         if (token := token or shown) is None:
             return
         number = len(self.decisions)
-        spec = CCFRecoveryDecisionSpec(network="bank", token=token, action=action, volume=volume)
+        spec = CCFRecoveryDecisionSpec(network="bank", token=token, action=action, **fields)
         self.decisions.append(DecisionView(f"decision-{number}", f"uid-decision-{number}", self.now, spec))
 
     def requires_action(self, kind: ActionKind) -> bool:
@@ -664,6 +672,7 @@ class History:
         self.cluster.collect(old)
         self.status, self.deleting, self.gone = NetworkStatus(), False, False
         self.invariants.forget_status()
+        self.signs_of_life.forget()
         self.decided.clear()
 
     # Faults
@@ -694,6 +703,7 @@ class History:
     def _replace_status(self, status: NetworkStatus) -> None:
         self.status = _as_persisted(status)
         self.invariants.forget_status(self.status)
+        self.signs_of_life.forget()
         self.decided.clear()
 
     def kill(self, name: str) -> None:
@@ -839,6 +849,7 @@ class History:
             self.replace_nodes_with_exited_sidecars()
             self.delete_pods_as_advised()
             self.retain_volumes_as_advised()
+            stop_and_name_as_advised(self)
             self.confirm_terminations()
             if decides:
                 self.make_requested_decision()

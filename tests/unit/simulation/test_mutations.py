@@ -33,11 +33,14 @@ from ccf_operator.ccf.ledger.snapshots import complete_snapshots
 from ccf_operator.ccf.ledger.survey import Survey
 from ccf_operator.ccf.pinned_tls import PeerIdentity
 from ccf_operator.domain import effects
+from ccf_operator.domain.decisions.handlers import abort_attempt
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership import joiner_planning
 from ccf_operator.domain.nodes import termination
+from ccf_operator.domain.nodes.active_writers import nodes_to_recheck
 from ccf_operator.domain.nodes.durability import is_synchronous, updated_durability, with_disk_evidence
 from ccf_operator.domain.nodes.new_records import new_node
+from ccf_operator.domain.nodes.signs_of_life import updated_alive_evidence
 from ccf_operator.domain.quorum import quorum_loss as loss
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.quorum.service import ServiceView
@@ -128,6 +131,23 @@ def _losers_with_a_result(status, attempt, winner):
 
 def _traffic(name: str, **parameters: Any) -> UnitTest:
     return UnitTest("simulation.test_hung_traffic", name, parameters)
+
+
+def _signs_of_life(name: str, **parameters: object) -> UnitTest:
+    return UnitTest("simulation.test_signs_of_life", name, parameters)
+
+
+def _abort_and_forget(context, decision):
+    for record in context.status.nodes:
+        record.alive_evidence = None
+    return abort_attempt(context, decision)
+
+
+def _evidence_only_without_pod(context, record, proof):
+    """A node that answers in its pod counts as running only for as long as it answers."""
+    if context.pod(record) is not None and context.answers(record) is None:
+        return None
+    return updated_alive_evidence(context, record, proof)
 
 
 def _power_cut(name: str) -> UnitTest:
@@ -501,8 +521,8 @@ MUTATIONS = (
     Mutation(
         1,
         "decisions are accepted on a stale status",
-        "domain.decisions.judging.refuse_from_outdated_status",
-        lambda _status, _decision: None,
+        "domain.decisions.preconditions.why_not_decide",
+        lambda *_, **__: None,
         scenarios.stale_status_is_restored_after_all_nodes_exit,
     ),
     Mutation(
@@ -623,6 +643,41 @@ MUTATIONS = (
             "domain.recovery.test_attempt_steps",
             "test_attempt_begins_only_after_running_nodes_have_responded_or_timed_out",
         ),
+    ),
+    Mutation(
+        2,
+        "a plain abort discards the evidence that a node runs",
+        "domain.decisions.handlers.abort_attempt",
+        _abort_and_forget,
+        _signs_of_life("test_abort_and_resume_offer_no_second_service", deleted=False),
+    ),
+    Mutation(
+        2,
+        "a withdrawn taint discards the evidence that a node runs",
+        "domain.nodes.signs_of_life.updated_alive_evidence",
+        lambda context, record, proof: proof and updated_alive_evidence(context, record, proof),
+        _signs_of_life("test_repeated_taint_offers_no_second_service"),
+    ),
+    Mutation(
+        2,
+        "only a node without a pod can outlive a taint",
+        "domain.nodes.signs_of_life.updated_alive_evidence",
+        _evidence_only_without_pod,
+        _signs_of_life("test_nodes_that_answered_in_their_pods_offer_no_second_service"),
+    ),
+    Mutation(
+        2,
+        "an abort can name a node that still responds",
+        "domain.nodes.active_writers.nodes_to_recheck",
+        lambda status, pods: [record for record in nodes_to_recheck(status, pods) if record.ended is not None],
+        _signs_of_life("test_wrong_confirmation_is_refused_and_changes_nothing", mistake="responds"),
+    ),
+    Mutation(
+        2,
+        "an adoption discards the evidence that a node runs",
+        "domain.decisions.preconditions.why_not_decide",
+        lambda *_, **__: None,
+        _signs_of_life("test_outdated_status_with_evidence_is_replaced_only_after_the_nodes_are_named"),
     ),
     Mutation(
         3,

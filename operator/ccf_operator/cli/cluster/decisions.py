@@ -9,22 +9,24 @@ a decision only if its token is still current.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import asdict, dataclass
+from datetime import UTC, datetime
 from typing import Any
 
 from pydantic import TypeAdapter, ValidationError
 from pydantic.alias_generators import to_camel
 
-from ccf_operator.api.attempt_status import Attempt, AttemptPhase
+from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.api.decision import Action
-from ccf_operator.api.reasons import Reason
 from ccf_operator.api.references import SiteName
 from ccf_operator.api.site_status import SiteRole, SiteStatus
-from ccf_operator.api.status import NetworkStatus
 from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.display.formatting import sentence
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.domain.decisions import preconditions
 from ccf_operator.domain.recovery.older_volumes import volumes_without_candidate
+from ccf_operator.domain.recovery.tokens import stopped_nodes_token
 from ccf_operator.model import labels
 from ccf_operator.model.command_lines import plugin_command
 
@@ -39,6 +41,7 @@ class Decision:
     reason: str | None = None
     fenced_site: str | None = None
     to_site: str | None = None
+    stopped_nodes: list[str] | None = None
 
 
 def manifest(network: Network, decision: Decision) -> dict[str, Any]:
@@ -61,33 +64,36 @@ def approve_decision(network: Network, reason: str | None) -> Decision:
 
     Raises Failure (NOT_NOW) if no recovery is waiting for approval.
     """
-    attempt = network.status.attempt
-    if attempt is None or not _waits_for_approval(attempt):
-        raise Failure(
-            Exit.NOT_NOW,
-            f"No recovery is waiting for approval. The network is in phase {network.status.phase.value}.",
-            _see_plan(network.name),
-        )
-    return Decision(Action.APPROVE, attempt.token, reason=reason)
+    return Decision(Action.APPROVE, _attempt_for(network, Action.APPROVE).token, reason=reason)
+
+
+def why_refused(network: Network, action: Action) -> str | None:
+    """Return why the operator would refuse an action, as far as the status shows."""
+    return preconditions.why_refused(network.status, network.uid, action, datetime.now(UTC))
+
+
+def _require_possible(network: Network, action: Action) -> None:
+    if (why := why_refused(network, action)) is not None:
+        raise Failure(Exit.NOT_NOW, why, _see_plan(network.name))
+
+
+def _attempt_for(network: Network, action: Action) -> Attempt:
+    """Return the attempt that an action applies to. Raises Failure (NOT_NOW) if the operator would refuse it."""
+    _require_possible(network, action)
+    assert network.status.attempt is not None
+    return network.status.attempt
 
 
 def _see_plan(network: str) -> str:
     return f"To see what the operator is doing, run: {plugin_command('recovery', 'plan', network)}"
 
 
-def _waits_for_approval(attempt: Attempt) -> bool:
-    reasons = (Reason.TWO_SERVICES, Reason.ARCHIVE_UNREACHABLE)
-    return attempt.phase is AttemptPhase.AWAITING_APPROVAL or attempt.reason in reasons
-
-
 def volume_decision(network: Network, action: Action, volume: str, reason: str | None) -> Decision:
     """Build the decision that pins a volume (recovers from it) or excludes it, depending on `action`.
 
-    Raises Failure if no attempt is in progress, or if the volume is not part of the attempt.
+    Raises Failure if no attempt is choosing a ledger, or if the volume is not part of the attempt.
     """
-    attempt = network.status.attempt
-    token = _attempt_token(network.status, network.name)
-    assert attempt is not None
+    attempt = _attempt_for(network, action)
     candidates = [candidate.volume for candidate in attempt.candidates]
     candidates += (older.name for older in volumes_without_candidate(network.status, attempt))
     if volume not in candidates:
@@ -96,34 +102,38 @@ def volume_decision(network: Network, action: Action, volume: str, reason: str |
             f"Volume {volume} is not part of recovery attempt {attempt.number}.",
             f"Specify one of these volumes: {', '.join(candidates)}",
         )
-    return Decision(action, token, volume, reason)
+    return Decision(action, attempt.token, volume, reason)
 
 
 def abort_decision(network: Network, reason: str | None) -> Decision:
     """Build the decision that aborts the current attempt, or cancels a recovery that an administrator requested.
 
-    Raises Failure (NOT_NOW) if there is neither, or while the operator terminates the nodes for the requested recovery.
+    Raises Failure (NOT_NOW) if there is neither, or if it is too late.
     """
     if (site := network.status.archive) is not None and site.role is SiteRole.PROMOTING:
         if site.abort_token is None:
             raise Failure(Exit.NOT_NOW, "The takeover cannot be aborted now.", sentence(network.status.message))
         return Decision(Action.ABORT, site.abort_token, reason=reason)
     if (start := network.status.start) is not None:
-        if start.ending_since is not None:
-            raise Failure(
-                Exit.NOT_NOW,
-                f"The operator is already terminating the nodes for decision {start.decision}. This cannot be undone.",
-                f"You can abort attempt {start.attempt} after it starts. To watch for it, run: "
-                f"{plugin_command('status', network.name, '--watch')}",
-            )
+        _require_possible(network, Action.ABORT)
         return Decision(Action.ABORT, start.token, reason=reason)
-    return Decision(Action.ABORT, _attempt_token(network.status, network.name), reason=reason)
+    return Decision(Action.ABORT, _attempt_for(network, Action.ABORT).token, reason=reason)
+
+
+def stopped_nodes_decision(network: Network, nodes: Sequence[str], reason: str | None) -> Decision:
+    """Build the abort that names the nodes which the user has stopped. Raises Failure if they cannot be named."""
+    status = network.status
+    why = preconditions.why_not_decide(status, Action.ABORT, names_nodes=True)
+    if why := why or preconditions.why_not_name_nodes(status, nodes):
+        raise Failure(Exit.NOT_NOW, why, _see_plan(network.name))
+    token = stopped_nodes_token(network.uid, status)
+    return Decision(Action.ABORT, token, reason=reason, stopped_nodes=sorted(set(nodes)))
 
 
 def resume_decision(network: Network, reason: str | None) -> Decision:
     """Build the decision that resumes recovery after an aborted attempt. Raises Failure unless recovery is paused."""
-    if network.status.paused is None:
-        raise Failure(Exit.NOT_NOW, "Recovery is not paused.", _see_plan(network.name))
+    _require_possible(network, Action.RESUME)
+    assert network.status.paused is not None
     return Decision(Action.RESUME, network.status.paused.token, reason=reason)
 
 
@@ -132,16 +142,10 @@ def start_decision(network: Network, reason: str | None) -> Decision:
 
     Raises Failure (NOT_NOW) if a recovery has already started, or if the service has never been open.
     """
-    status = network.status
-    if status.recovery_token is not None:
-        return Decision(Action.START, status.recovery_token, reason=reason)
-    if status.attempt is not None:
-        why = f"Recovery attempt {status.attempt.number} is already in progress."
-    elif status.start is not None:
-        why = f"Decision {status.start.decision} has already started recovery attempt {status.start.attempt}."
-    else:
-        why = "The service has never been open, so there is nothing to recover."
-    raise Failure(Exit.NOT_NOW, why, _see_plan(network.name))
+    _require_possible(network, Action.START)
+    if (token := network.status.recovery_token) is None:
+        raise Failure(Exit.NOT_NOW, "The status has no token that starts a recovery.", _see_plan(network.name))
+    return Decision(Action.START, token, reason=reason)
 
 
 def site_of(network: Network) -> SiteStatus:
@@ -189,6 +193,7 @@ def adopt_decision(network: Network, volume: str | None, reason: str | None) -> 
 
     `volume` selects the service if the volumes hold several. Raises Failure (NOT_NOW) if they cannot be adopted now.
     """
+    _require_possible(network, Action.ADOPT)
     return Decision(Action.ADOPT, _orphaned_volumes_token(network), volume, reason)
 
 
@@ -211,13 +216,3 @@ def _orphaned_volumes_token(network: Network) -> str:
     if found.token is None:
         raise Failure(Exit.NOT_NOW, "You cannot adopt or ignore the volumes yet.", sentence(network.status.next_step))
     return found.token
-
-
-def _attempt_token(status: NetworkStatus, name: str) -> str:
-    if status.attempt is None:
-        raise Failure(
-            Exit.NOT_NOW,
-            f"No recovery is in progress. The network is in phase {status.phase.value}.",
-            _see_plan(name),
-        )
-    return status.attempt.token

@@ -58,6 +58,14 @@ OneVolume = Annotated[
         help="Volume that holds the service to recover. Required if the volumes hold several services.",
     ),
 ]
+StoppedNodes = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--stopped-node",
+        metavar="NAME",
+        help="CCF node that outlived a taint or a deleted Node, and that you have stopped since. Repeat for each node.",
+    ),
+]
 Number = Annotated[int | None, typer.Argument(metavar="ATTEMPT", help="Number of an attempt to show in detail.")]
 
 
@@ -141,7 +149,7 @@ async def start(kubectl: Kubectl, name: NetworkName, deciding: DecidingOptions) 
 
 @recovery.command("abort")
 @on_cluster
-async def abort(kubectl: Kubectl, name: NetworkName, deciding: DecidingOptions) -> None:
+async def abort(kubectl: Kubectl, name: NetworkName, deciding: DecidingOptions, stopped: StoppedNodes = None) -> None:
     """Abort the current attempt and pause recovery.
 
     At worst, you permanently lose committed transactions. If the reason in the network's status is TwoServices, the
@@ -151,8 +159,9 @@ async def abort(kubectl: Kubectl, name: NetworkName, deciding: DecidingOptions) 
     Otherwise, the surviving ledgers are not changed, but the outage continues. No new attempt starts until you run
     'resume' or 'start'. The operator refuses to abort if the members may have accepted the recovered service.
 
-    After an abort, the operator forgets that it saw CCF nodes running on deleted or out-of-service Kubernetes nodes.
-    Stop those CCF nodes before you resume, or the next attempt can fork the ledger.
+    The operator remembers the CCF nodes that it saw running on deleted or out-of-service Kubernetes nodes. Stop them
+    and name them with --stopped-node before you resume. If a named node still runs, the next attempt can fork the
+    ledger. If no attempt can be aborted, the command only records the names.
 
     The command also cancels a recovery that you started, if the operator has not begun to terminate the nodes. If you
     abort a switchover later than that, this site recovers the service, unless the handover has reached the archive.
@@ -160,7 +169,10 @@ async def abort(kubectl: Kubectl, name: NetworkName, deciding: DecidingOptions) 
     The command cancels a failover only if it has not claimed the archive. Keep the other site fenced until this site's
     role is Standby again, or the ledger can fork.
     """
-    await _decide(kubectl, name, lambda network: decisions.abort_decision(network, deciding.reason), deciding)
+    if stopped:
+        await _decide(kubectl, name, lambda n: decisions.stopped_nodes_decision(n, stopped, deciding.reason), deciding)
+    else:
+        await _decide(kubectl, name, lambda network: decisions.abort_decision(network, deciding.reason), deciding)
 
 
 @recovery.command("resume")
@@ -244,6 +256,8 @@ def _show(out: Console, network: Network, decision: Decision, manifest: dict[str
     out.print(recovery_plan.render(network, recovery_plan.plan(network), datetime.now(UTC)), crop=False)
     if decision.action is Action.START:
         print_sections(out, recovery_plan.render_start_effects(network))
+    if decision.stopped_nodes:
+        print_sections(out, recovery_plan.render_stop_warning(decision.stopped_nodes))
     text = yaml.dump(manifest, Dumper=Dumper, sort_keys=False)
     backups = map(Text, describe_backups(restored_backups(network.status)))
     print_sections(out, titled(f"Decision to submit: {decision.action.value}", Text(text.rstrip()), *backups))
@@ -251,10 +265,11 @@ def _show(out: Console, network: Network, decision: Decision, manifest: dict[str
 
 async def submit(out: Console, kubectl: Kubectl, manifest: dict[str, Any]) -> dict[str, Any]:
     """Create the decision, and return it with the operator's response, as the fields for JSON or YAML output."""
+    strict = ["--validate=strict"] if "stoppedNodes" in manifest["spec"] else []  # An older CRD would drop the field.
     try:
         result = json.loads(
             await kubectl.run(
-                *("create", "--filename", "-", "--output", "json", "--field-manager", "kubectl-ccf"),
+                *("create", "--filename", "-", "--output", "json", "--field-manager", "kubectl-ccf", *strict),
                 stdin=json.dumps(manifest),
             )
         )
@@ -262,6 +277,12 @@ async def submit(out: Console, kubectl: Kubectl, manifest: dict[str, Any]) -> di
         out.print(f"Created {labels.DECISION_KIND} {name}.")
         state, message = await _answer(kubectl, name)
     except KubectlFailed as error:
+        if 'unknown field "spec.stoppedNodes"' in str(error):
+            raise Failure(
+                Exit.CLUSTER,
+                f"The CRD of {labels.DECISION_KIND} is too old for --stopped-node, so no decision was created.",
+                "Upgrade the operator and its CRDs.",
+            ) from error
         raise cluster_failure(error) from error
     return {"decision": name, **manifest["spec"], "state": state, "message": message}
 

@@ -79,6 +79,6 @@ def out_of_service_commands(network: Network) -> tuple[tuple[str, str], ...]:
         return ()
     silent = required.targets if required is not None and required.kind is ActionKind.RELEASE_MACHINES else ()
     last_seen_running = (r for r in status.nodes if r.name in silent and r.state is PodState.RUNNING)
-    unreachable = [r for r in last_seen_running if not (r.silence and r.silence.machine_ready)]
+    unreachable = [r for r in last_seen_running if not (r.alive_evidence or (r.silence and r.silence.machine_ready))]
     machines = [r.machine.name for r in unreachable if r.machine is not None]
     return tuple((taint_command(it), f"Only if {it} is permanently shut down.") for it in machines)

@@ -5,8 +5,8 @@ This module only reads the status. It changes nothing.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import partial
 
@@ -14,12 +14,14 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ccf_operator.api.attempt_status import Attempt, AttemptPhase, Start
+from ccf_operator.api.decision import Action
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.restore_status import OrphanedVolumes
 from ccf_operator.api.service_status import QuorumEvidence, QuorumStatus, Verdict
 from ccf_operator.api.site_status import SiteRole, SiteStatus
 from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.cli.cluster.decisions import why_refused
 from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.display.cluster_flags import with_flags_in_text
 from ccf_operator.cli.display.formatting import by_number, sentence, shorten
@@ -28,12 +30,14 @@ from ccf_operator.cli.display.status_text import paragraphs
 from ccf_operator.cli.views.advice import out_of_service_commands
 from ccf_operator.cli.views.attempt_view import describe_progress, details
 from ccf_operator.domain.backup_text import describe_backups, restored_backups
+from ccf_operator.domain.decisions.preconditions import why_not_cancel_start, why_not_decide, why_not_name_nodes
+from ccf_operator.domain.nodes.signs_of_life import describe_signs_of_life, nodes_seen_alive
 from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.quorum.quorum_loss import deciding_minority
 from ccf_operator.domain.recovery.older_volumes import volumes_without_candidate
 from ccf_operator.domain.recovery.ranking import best_candidate, recovered_candidates
 from ccf_operator.model import names
-from ccf_operator.model.command_lines import plugin_command
+from ccf_operator.model.command_lines import plugin_command, stopped_node_flags
 
 _ARCHIVE_REASONS = (
     Reason.CLAIMING_ARCHIVE,
@@ -43,6 +47,8 @@ _ARCHIVE_REASONS = (
     Reason.SWITCHOVER_BLOCKED,
 )
 
+Choices = tuple[tuple[str, str], ...]
+
 
 @dataclass(frozen=True)
 class RecoveryPlan:
@@ -51,11 +57,37 @@ class RecoveryPlan:
     now: str
     why: tuple[str, ...]
     possible_loss: tuple[str, ...] = ()
-    choices: tuple[tuple[str, str], ...] = ()
+    choices: Choices = ()
 
 
 def plan(network: Network) -> RecoveryPlan:
     """Return the plan for the network's current status."""
+    found = _plan_for_state(network)
+    alive = nodes_seen_alive(network.status)
+    if not alive:
+        return found
+    return replace(
+        found,
+        now=f"{found.now}\n{describe_signs_of_life(network.status)}",
+        why=(*(f"{record.name}: {record.alive_evidence}" for record in alive), *found.why),
+        choices=(*found.choices, *_confirmation(network, [record.name for record in alive])),
+    )
+
+
+def _confirmation(network: Network, nodes: list[str]) -> Choices:
+    status = network.status
+    if why_not_decide(status, Action.ABORT, names_nodes=True) or why_not_name_nodes(status, nodes):
+        return ()
+    command = plugin_command("recovery", "abort", network.name, *stopped_node_flags(nodes))
+    return ((command, "Only after you have stopped these nodes: lets them count as terminated."),)
+
+
+def _if_possible(network: Network, action: Action, *choices: tuple[str, str]) -> Choices:
+    """Return the choices for one action, unless the operator would refuse it."""
+    return choices if why_refused(network, action) is None else ()
+
+
+def _plan_for_state(network: Network) -> RecoveryPlan:
     status = network.status
     command = partial(_recovery_command, network)
     if status.outdated is not None:
@@ -65,7 +97,7 @@ def plan(network: Network) -> RecoveryPlan:
             f"cluster.\n{sentence(status.next_step)}",
             tuple(f"{one.where}: {one.what}" for one in status.outdated.evidence),
             (),
-            _orphaned_volume_choices(found, command) if found is not None and found.token is not None else (),
+            _orphaned_volume_choices(network, found) if found is not None and found.token is not None else (),
         )
     is_only_unclaimed = status.is_unclaimed and status.attempt is None
     if (site := status.archive) is not None and (site.role is not SiteRole.ACTIVE or is_only_unclaimed):
@@ -110,7 +142,6 @@ def _site_plan(network: Network, site: SiteStatus) -> RecoveryPlan:
 
 def _adoption_plan(network: Network, found: OrphanedVolumes) -> RecoveryPlan:
     status = network.status
-    command = partial(_recovery_command, network)
     decidable = found.token is not None
     next_step = "" if decidable else f"\n{sentence(status.next_step)}"
     restored = names.restored_volume(network.name, network.uid)
@@ -127,16 +158,16 @@ def _adoption_plan(network: Network, found: OrphanedVolumes) -> RecoveryPlan:
         f"{situation}{next_step}",
         tuple(f"{volume.name}: {volume.shows}" for volume in found.volumes),
         (),
-        _orphaned_volume_choices(found, command, restore) if decidable else (),
+        _orphaned_volume_choices(network, found, restore) if decidable else (),
     )
 
 
 def _attempt_plan(network: Network, attempt: Attempt) -> RecoveryPlan:
     status = network.status
     command = partial(_recovery_command, network)
-    abort = (command("abort"), "Aborts the attempt and keeps the ledgers.")
+    abort = _if_possible(network, Action.ABORT, (command("abort"), "Aborts the attempt and keeps the ledgers."))
     if attempt.reason in _ARCHIVE_REASONS:
-        return RecoveryPlan(_as_reported(status), _reasons(status, attempt), tuple(attempt.possible_loss), (abort,))
+        return RecoveryPlan(_as_reported(status), _reasons(status, attempt), tuple(attempt.possible_loss), abort)
     if (
         attempt.reason is Reason.TWO_SERVICES
         and (kept_candidate := attempt.winner or best_candidate(attempt)) is not None
@@ -158,7 +189,7 @@ def _attempt_plan(network: Network, attempt: Attempt) -> RecoveryPlan:
             f"{attempt.winner.tx_id}.\n{sentence(status.message) or 'Nodes are joining.'}",
             _reasons(status, attempt),
             tuple(attempt.approved_loss),
-            (abort,),
+            abort,
         )
     pending = [candidate.volume for candidate in attempt.candidates if candidate.result is None]
     exclusions = [
@@ -173,21 +204,24 @@ def _attempt_plan(network: Network, attempt: Attempt) -> RecoveryPlan:
         "transaction can be missing from that ledger.",
         _reasons(status, attempt),
         tuple(attempt.possible_loss),
-        (*exclusions, abort),
+        (*_if_possible(network, Action.EXCLUDE, *exclusions), *abort),
     )
 
 
-def _approval_plan(network: Network, attempt: Attempt, abort: tuple[str, str]) -> RecoveryPlan:
+def _approval_plan(network: Network, attempt: Attempt, abort: Choices) -> RecoveryPlan:
     status = network.status
-    command = partial(_recovery_command, network)
     ranking = recovered_candidates(attempt.candidates)
     best = next((c for c in ranking if c.volume == attempt.pinned), ranking[0] if ranking else None)
+    if best is not None and why_refused(network, Action.APPROVE) is not None:
+        pins = [(_volume_command(network, "pin", c.volume), f"Recovers up to TxID {c.tx_id}.") for c in ranking]
+        choices = (*_if_possible(network, Action.PIN, *pins), *abort)
+        return RecoveryPlan(_as_reported(status), _reasons(status, attempt), tuple(attempt.possible_loss), choices)
     if best is None:
         return RecoveryPlan(
             "None of the available volumes can be recovered. Bring back a missing volume or Kubernetes node.",
             _reasons(status, attempt),
             tuple(attempt.possible_loss),
-            (abort,),
+            abort,
         )
     if attempt.reason is Reason.MAY_HAVE_OPENED:
         return RecoveryPlan(
@@ -197,7 +231,7 @@ def _approval_plan(network: Network, attempt: Attempt, abort: tuple[str, str]) -
             "service committed are lost.",
             _reasons(status, attempt),
             tuple(attempt.possible_loss),
-            ((command("approve"), "Accepts the loss of that service's transactions."), abort),
+            (*_approval(network, "Accepts the loss of that service's transactions."), *abort),
         )
     others = [
         (_volume_command(network, "pin", c.volume), f"Recovers up to TxID {c.tx_id} instead.")
@@ -209,8 +243,16 @@ def _approval_plan(network: Network, attempt: Attempt, abort: tuple[str, str]) -
         f"{best.tx_id}. {_without_approval(network)} No data is lost while you wait.",
         _reasons(status, attempt),
         tuple(attempt.possible_loss),
-        ((command("approve"), f"Recovers up to TxID {best.tx_id}."), *others, abort),
+        (
+            *_approval(network, f"Recovers up to TxID {best.tx_id}."),
+            *_if_possible(network, Action.PIN, *others),
+            *abort,
+        ),
     )
+
+
+def _approval(network: Network, effect: str) -> Choices:
+    return _if_possible(network, Action.APPROVE, (_recovery_command(network, "approve"), effect))
 
 
 def _mode(network: Network) -> str:
@@ -224,8 +266,9 @@ def _without_approval(network: Network) -> str:
 
 
 def _orphaned_volume_choices(
-    found: OrphanedVolumes, command: Callable[..., str], restore: Mapping[str, object] | None = None
-) -> tuple[tuple[str, str], ...]:
+    network: Network, found: OrphanedVolumes, restore: Mapping[str, object] | None = None
+) -> Choices:
+    command = partial(_recovery_command, network)
     then = "restores the backup in spec.restore" if restore is not None else "starts a new service"
     if restore is not None and restore.get("ifEmpty") == "Create":
         then += ", or starts a new service if there is none"
@@ -233,15 +276,16 @@ def _orphaned_volume_choices(
         (command("adopt", "--volume", volume), f"Recovers the service that is stored on {volume}.")
         for volume in found.to_choose_from
     ]
+    adoptions = chosen or [(command("adopt"), "Recovers the previous network from these volumes.")]
     return (
-        *(chosen or [(command("adopt"), "Recovers the previous network from these volumes.")]),
+        *_if_possible(network, Action.ADOPT, *adoptions),
         (command("ignore"), f"Ignores these volumes permanently and {then}."),
     )
 
 
 def _reasons(status: NetworkStatus, attempt: Attempt) -> tuple[str, ...]:
     count = len(attempt.configuration)
-    reasons = [*_observations(attempt.evidence)]
+    reasons = [*_observations(status, attempt.evidence)]
     need = deciding_minority(count)
     if status.copied_from is None and status.promotion is None:  # An intact copy can still be old.
         reasons.append(f"No committed transaction is lost if {need} of the {count} nodes' ledgers are intact.")
@@ -254,16 +298,17 @@ def _reasons(status: NetworkStatus, attempt: Attempt) -> tuple[str, ...]:
     return tuple([*reasons, *(f"Fork: {fork}" for fork in attempt.forks)])
 
 
-def _observations(evidence: Sequence[QuorumEvidence]) -> tuple[str, ...]:
-    return tuple(
-        f"{one.node}: {one.detail or one.observation}" for one in sorted(evidence, key=lambda one: by_number(one.node))
-    )
+def _observations(status: NetworkStatus, evidence: Sequence[QuorumEvidence]) -> tuple[str, ...]:
+    """Leave out the nodes that were seen alive. An attempt keeps the evidence that they had terminated."""
+    alive = {record.name for record in nodes_seen_alive(status)}
+    current = sorted((one for one in evidence if one.node not in alive), key=lambda one: by_number(one.node))
+    return tuple(f"{one.node}: {one.detail or one.observation}" for one in current)
 
 
 def _started(network: Network, start: Start, abort: str) -> RecoveryPlan:
     reason = f" ({start.reason})" if start.reason else ""
     why = (f"Decision {start.decision} started this recovery{reason}.",)
-    if start.ending_since is None:
+    if why_not_cancel_start(start) is None:
         now = (
             "The operator stops routing new clients to the service. It then terminates the nodes and starts attempt "
             f"{start.attempt}."
@@ -280,7 +325,7 @@ def _started(network: Network, start: Start, abort: str) -> RecoveryPlan:
 
 def _without_attempt(network: Network, start: str) -> RecoveryPlan:
     status = network.status
-    evidence = _observations(status.quorum.evidence)
+    evidence = _observations(status, status.quorum.evidence)
     mode = _mode(network)
     if status.service.opened_at is None:
         return RecoveryPlan("The service has never been open, so there is nothing to recover.", evidence)
@@ -344,6 +389,15 @@ def render_start_effects(network: Network) -> RenderableType:
         "Clients need the new service certificate.",
     )
     return titled("What happens when you start a recovery", *(marked("-", line) for line in lines if line))
+
+
+def render_stop_warning(nodes: Sequence[str]) -> RenderableType:
+    """Render what the user confirms by naming these nodes as stopped."""
+    warning = (
+        f"You confirm that these CCF processes have stopped: {', '.join(nodes)}. If one of them still runs, a recovery "
+        "can fork the service. The operator cannot merge two services."
+    )
+    return titled("What you confirm", marked("!", warning, "warn"))
 
 
 def render(network: Network, current_plan: RecoveryPlan, now: datetime) -> RenderableType:

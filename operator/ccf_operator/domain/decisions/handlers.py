@@ -10,7 +10,6 @@ from datetime import datetime
 from ccf_operator.api.attempt_status import (
     Approval,
     Attempt,
-    AttemptPhase,
     Candidate,
     CandidateResult,
     Opening,
@@ -22,7 +21,9 @@ from ccf_operator.api.decision import RefusedDecision
 from ccf_operator.api.reasons import Reason
 from ccf_operator.domain.backup_text import describe_backups, restored_backups
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.decisions import preconditions
 from ccf_operator.domain.decisions.failover import abort_failover
+from ccf_operator.domain.decisions.preconditions import refuse_if
 from ccf_operator.domain.decisions.rulings import (
     Abort,
     Approve,
@@ -36,12 +37,13 @@ from ccf_operator.domain.decisions.rulings import (
     Ruling,
     WaiveArchiveClaim,
 )
+from ccf_operator.domain.nodes.signs_of_life import describe_signs_of_life
 from ccf_operator.domain.observation import DecisionView
 from ccf_operator.domain.recovery.next_attempt import new_candidate
 from ccf_operator.domain.recovery.older_volumes import volumes_without_candidate
 from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.domain.recovery.recovered_network import may_have_been_accepted, were_members_asked
-from ccf_operator.domain.recovery.tokens import attempt_token, pause_token, token_belongs_to_attempt
+from ccf_operator.domain.recovery.tokens import pause_token, token_belongs_to_attempt
 from ccf_operator.domain.recovery.two_services import may_choose
 from ccf_operator.domain.sentences import join_sentences
 
@@ -58,13 +60,7 @@ def approve(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, s
     if is_unclaimed and attempt.claim is not None and decision.spec.token == attempt.token:
         message = f"Attempt {attempt.number} continues without a claim. You confirmed that no other site was promoted."
         return WaiveArchiveClaim(attempt.claim, decision.created_at), message
-    _require_no_winner(attempt)
-    if attempt.phase is not AttemptPhase.AWAITING_APPROVAL:
-        raise RefusedDecision(
-            f"Attempt {attempt.number} is not waiting for approval. Its phase is {attempt.phase.value}."
-        )
-    if attempt.token == attempt_token(context.uid, attempt):
-        raise RefusedDecision(join_sentences("There is nothing to approve.", attempt.message))
+    refuse_if(preconditions.why_not_approve_choice(attempt, context.uid))
     if decision.spec.token != attempt.token:
         raise RefusedDecision(
             "The token does not match the current choice and its possible data loss. Review them again. The current "
@@ -98,7 +94,7 @@ def exclude(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling | 
     The ruling is None if the volume is already excluded.
     """
     attempt = _attempt(context, decision)
-    _require_no_winner(attempt)
+    refuse_if(preconditions.why_choice_is_final(attempt))
     candidate = _candidate(context, decision)
     if candidate.result is CandidateResult.EXCLUDED:
         return None, f"Volume {candidate.volume} is already excluded."
@@ -112,7 +108,7 @@ def pin(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:
     The ledger on that volume must still be recovered, and any possible data loss still requires approval.
     """
     attempt = _attempt(context, decision)
-    _require_no_winner(attempt)
+    refuse_if(preconditions.why_choice_is_final(attempt))
     candidate = _candidate(context, decision)
     if candidate.result is CandidateResult.EXCLUDED:
         raise RefusedDecision(
@@ -145,15 +141,19 @@ def abort(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str
             "committed."
         )
         return GiveUpRecoveredService(what), f"{what} The operator recovers the previous service instead."
+    ruling, message = abort_attempt(context, decision)
+    return ruling, join_sentences(message, describe_signs_of_life(context.status))
+
+
+def abort_attempt(context: ReadOnlyContext, decision: DecisionView) -> tuple[Abort, str]:
+    """Return the ruling that aborts the current attempt, and a message. The caller has checked the token."""
+    attempt = context.attempt
     reason = f": {decision.spec.reason}" if decision.spec.reason else "."
     why = f"Decision {decision.name} aborted the attempt{reason}"
     opening = None
     if attempt.winner is not None and not may_choose(attempt, decision.spec.token):
         if may_have_been_accepted(context):
-            raise RefusedDecision(
-                f"The members may already have accepted the service that attempt {attempt.number} recovered. Aborting "
-                "now could destroy an open service."
-            )
+            raise RefusedDecision(preconditions.describe_acceptance(attempt))
         asked = were_members_asked(attempt) and attempt.network is not None
         opening = Opening.POSSIBLE if asked else Opening.DOUBTFUL
     paused = Paused(
@@ -174,11 +174,7 @@ def _cancel_start(start: Start, decision: DecisionView) -> tuple[Ruling, str]:
             f"The token does not match the recovery that decision {start.decision} started. The current token is "
             f"{start.token}."
         )
-    if start.ending_since is not None:
-        raise RefusedDecision(
-            f"The pods are already being deleted, and Kubernetes cannot undo that. Attempt {start.attempt} begins "
-            "when the nodes have terminated. You can abort it then."
-        )
+    refuse_if(preconditions.why_not_cancel_start(start))
     ruling = CancelStart(start, f"Decision {decision.name} cancelled this recovery. No node was stopped.")
     return ruling, f"The recovery that decision {start.decision} started is cancelled. No node was stopped."
 
@@ -187,30 +183,23 @@ def resume(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, st
     """Return the ruling that allows recovery attempts to begin again after an abort, and a message."""
     paused = context.status.paused
     if paused is None:
-        raise RefusedDecision("Recovery is not paused.")
+        raise RefusedDecision(preconditions.NOT_PAUSED)
     if decision.spec.token != paused.token:
         raise RefusedDecision(
             f"The token does not match the pause after attempt {paused.attempt}. The current token is {paused.token}."
         )
-    return Resume(), "Recovery is resumed."
+    return Resume(), join_sentences("Recovery is resumed.", describe_signs_of_life(context.status))
 
 
 def _attempt(context: ReadOnlyContext, decision: DecisionView) -> Attempt:
     attempt = context.status.attempt
     if attempt is None:
-        raise RefusedDecision("No recovery attempt is in progress.")
+        raise RefusedDecision(preconditions.NO_ATTEMPT)
     if not token_belongs_to_attempt(decision.spec.token, attempt, context.uid):
         raise RefusedDecision(
             f"The token does not match attempt {attempt.number}. The current token is {attempt.token}."
         )
     return attempt
-
-
-def _require_no_winner(attempt: Attempt) -> None:
-    if attempt.winner is not None:
-        raise RefusedDecision(f"Attempt {attempt.number} has already chosen volume {attempt.winner.volume}.")
-    if attempt.is_handing_over:
-        raise RefusedDecision(f"Attempt {attempt.number} is already handing its ledger over. You can only abort it.")
 
 
 def _candidate(context: ReadOnlyContext, decision: DecisionView) -> Candidate:

@@ -8,18 +8,18 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 
 from ccf_operator.api.decision import Action, DecisionState, RefusedDecision
-from ccf_operator.api.status import DecisionRecord, NetworkStatus
+from ccf_operator.api.status import DecisionRecord
 from ccf_operator.domain.adoption.orphaned_volumes import adopt_volumes, ignore_volumes
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions.failover import fail_over
 from ccf_operator.domain.decisions.handlers import abort, approve, exclude, pin, resume
+from ccf_operator.domain.decisions.preconditions import refuse_if, why_not_decide
 from ccf_operator.domain.decisions.rulings import (
     Ruling,
 )
 from ccf_operator.domain.decisions.start_recovery import start
+from ccf_operator.domain.decisions.stopped_nodes import abort_with_stopped_nodes
 from ccf_operator.domain.observation import DecisionView
-from ccf_operator.domain.sentences import join_sentences
-from ccf_operator.domain.status_repair.stale_status import describe_evidence
 
 KEPT = 20
 """How many answered decisions the status keeps. The decision objects stay until a user deletes them."""
@@ -46,10 +46,7 @@ def is_answered(decision: DecisionView, record: DecisionRecord) -> bool:
 def judge_decision(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling | None, DecisionRecord]:
     """Return the ruling on a decision, if there is anything to do, and the record of it."""
     try:
-        if context.status.restore_drill is not None:
-            raise RefusedDecision("This network is a restore drill, which accepts no decisions.")
-        refuse_from_outdated_status(context.status, decision)
-        state, (ruling, message) = DecisionState.APPLIED, _JUDGES[decision.spec.action](context, decision)
+        state, (ruling, message) = DecisionState.APPLIED, _judge(context, decision)
     except RefusedDecision as refused:
         state, ruling, message = DecisionState.REFUSED, None, str(refused)
     return ruling, DecisionRecord(
@@ -65,18 +62,13 @@ def judge_decision(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ru
     )
 
 
-def refuse_from_outdated_status(status: NetworkStatus, decision: DecisionView) -> None:
-    """Raise RefusedDecision if the status is outdated, because the decision may be based on wrong information.
-
-    Adopt and Ignore decisions are allowed, because an administrator uses them to resolve an outdated status.
-    """
-    outdated = status.outdated
-    if outdated is not None and decision.spec.action not in (Action.ADOPT, Action.IGNORE):
-        raise RefusedDecision(
-            join_sentences(
-                "The operator changed no node, because the status is outdated.", describe_evidence(outdated.evidence)
-            )
-        )
+def _judge(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling | None, str]:
+    action, names_nodes = decision.spec.action, decision.spec.stopped_nodes is not None
+    if names_nodes and action is not Action.ABORT:
+        raise RefusedDecision("Only the action Abort accepts stoppedNodes.")
+    refuse_if(why_not_decide(context.status, action, names_nodes=names_nodes))
+    judge = abort_with_stopped_nodes if names_nodes else _JUDGES[action]
+    return judge(context, decision)
 
 
 def needed_decisions(context: ReadOnlyContext) -> list[DecisionRecord]:

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from ccf_operator.api.attempt_status import Approval, ArchiveClaim, Candidate, Opening, Paused, Start
+from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.site_status import Promotion
 from ccf_operator.domain.adoption.orphaned_volumes import AdoptVolumes, IgnoreVolumes
 
@@ -57,6 +58,14 @@ class Abort:
     why: str
     paused: Paused
     opening: Opening | None
+
+
+@dataclass(frozen=True)
+class ConfirmStopped:
+    """Discard the evidence that these nodes run, and then abort the attempt if `abort` is set."""
+
+    nodes: list[NodeRecord]
+    abort: Abort | None
 
 
 @dataclass(frozen=True)
@@ -117,6 +126,7 @@ Ruling = (
     | Exclude
     | Pin
     | Abort
+    | ConfirmStopped
     | Resume
     | StartRecovery
     | CancelStart

@@ -14,6 +14,7 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.archive.acknowledgements import standby_warning
 from ccf_operator.domain.archive.switchover import switchover_obstacle
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.decisions.preconditions import refuse_if, why_not_start
 from ccf_operator.domain.decisions.rulings import Ruling, StartRecovery
 from ccf_operator.domain.nodes.durability import is_synchronous
 from ccf_operator.domain.nodes.liveness import evidence_of_life, is_reported_running, is_selected_by_service
@@ -36,15 +37,9 @@ def start(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str
     status, to_site = context.status, decision.spec.to_site
     if (to_site is None) == (decision.spec.action is Action.SWITCHOVER):
         raise RefusedDecision("The action Switchover requires toSite, and no other action accepts it.")
-    if status.is_superseded:
-        raise RefusedDecision("Another site has taken the service over, so this site cannot recover it.")
-    if status.attempt is not None:
-        raise RefusedDecision(f"Recovery attempt {status.attempt.number} is already in progress.")
-    if status.start is not None:
-        raise RefusedDecision(f"Decision {status.start.decision} has already started attempt {status.start.attempt}.")
-    token = _token(status, context.uid)
-    if token is None or status.service.public_key is None:
-        raise RefusedDecision("The service has never been open, so there is nothing to recover.")
+    refuse_if(why_not_start(status))
+    token = next_recovery_token(status, context.uid)
+    assert status.service.public_key is not None
     if decision.spec.token != token:
         raise RefusedDecision(
             f"The token does not match the next recovery of this service. The current token is {token}."
@@ -156,15 +151,10 @@ def will_have_all_writes(record: NodeRecord) -> bool:
 
 def next_recovery_token(status: NetworkStatus, network_uid: str) -> str | None:
     """Return the token that starts a recovery now, or None if no recovery can be started."""
-    idle = status.attempt is None and status.start is None and not status.is_superseded
-    return _token(status, network_uid) if idle else None
-
-
-def _token(status: NetworkStatus, network_uid: str) -> str | None:
-    service = status.service
-    if service.opened_at is None or service.public_key is None or service.certificate is None:
+    key = status.service.public_key
+    if key is None or why_not_start(status) is not None:
         return None
-    return recovery_token(network_uid, status.counters.next_attempt, service.public_key)
+    return recovery_token(network_uid, status.counters.next_attempt, key)
 
 
 def may_stop_service(context: ReadOnlyContext) -> bool:

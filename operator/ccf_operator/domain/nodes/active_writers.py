@@ -12,6 +12,7 @@ from collections.abc import Container
 from ccf_operator.api.node_status import Ended, NeverRan, NodeRecord, TerminationEvidence
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.stage_report import ExitCode, Report, parse_report
+from ccf_operator.domain.nodes.signs_of_life import nodes_seen_alive
 from ccf_operator.domain.nodes.termination import MACHINE_EVIDENCE, has_run
 
 
@@ -40,15 +41,24 @@ def active_writers(nodes: list[NodeRecord], candidate: NodeRecord) -> list[NodeR
 
 
 def nodes_to_recheck(status: NetworkStatus, pods: Container[str]) -> list[NodeRecord]:
-    """Return the nodes without pods that were only declared lost, once a candidate has passed the check in `stage`.
+    """Return the nodes without pods whose last addresses the operator tries.
 
-    A service mesh can block every connection of `stage`, so the operator also tries their last addresses.
+    These include the nodes that were seen alive, so that an administrator cannot name one that still responds.
+    """
+    suspects = (*_declared_lost(status), *nodes_seen_alive(status))
+    return [one for one in suspects if one.node_id and one.name not in pods]
+
+
+def _declared_lost(status: NetworkStatus) -> list[NodeRecord]:
+    """Return the nodes that were only declared lost, once a candidate has passed the check in `stage`.
+
+    A service mesh can block every connection of `stage`, so that check is not enough.
     """
     attempt = status.attempt
     if attempt is None or not any(one.attempt == attempt.number and has_run(one) for one in status.nodes):
         return []
     declared = (one for one in status.nodes if one.ended is not None and one.ended.evidence in MACHINE_EVIDENCE)
-    return [one for one in declared if one.node_id and one.attempt != attempt.number and one.name not in pods]
+    return [one for one in declared if one.attempt != attempt.number]
 
 
 def describe_writer(candidate: NodeRecord) -> str:

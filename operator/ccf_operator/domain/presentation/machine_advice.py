@@ -21,6 +21,7 @@ from ccf_operator.domain.presentation.message import (
     listed,
 )
 from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
+from ccf_operator.domain.presentation.stopped_nodes_advice import stop_and_confirm
 from ccf_operator.model.command_lines import kubectl_command
 
 LIST_CONTAINERS = "crictl ps --name ccf"
@@ -62,15 +63,18 @@ def release_machines(context: ReadOnlyContext, records: Iterable[NodeRecord]) ->
 
 def advise_on_machines(context: ReadOnlyContext, records: Iterable[NodeRecord]) -> list[Step]:
     """Return the steps that prove that these nodes have terminated."""
-    nodes = [record for record in records if may_be_running(record)]
+    unproven = [record for record in records if may_be_running(record)]
+    alive = [record for record in unproven if record.alive_evidence is not None]
+    nodes = [record for record in unproven if record not in alive]  # No taint helps for the others.
     unclear, gone = unreported_nodes(context, nodes), nodes_without_pods(context, nodes)
     others = [record for record in nodes if record not in unclear and record not in gone]
     stuck = [record for record in others if is_stuck_terminating(context, record)]
     return [
+        *stop_and_confirm(context, alive),
         *([restart_machines(stuck)] if stuck else ()),
         *(advise_on_unreported(context, unclear) if unclear else ()),
         *(advise_on_gone_pods(gone) if gone else ()),
-        *(_advise_on_lost_machines(context, others) if others or not nodes else ()),
+        *(_advise_on_lost_machines(context, others) if others or not unproven else ()),
     ]
 
 

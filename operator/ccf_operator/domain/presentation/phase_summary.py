@@ -48,6 +48,7 @@ from ccf_operator.domain.presentation.obstacle_advice import step_for
 from ccf_operator.domain.presentation.obstacles import add_obstacles, advise_on_obstacles
 from ccf_operator.domain.presentation.stall_summary import add_stall
 from ccf_operator.domain.presentation.standby_summary import awaiting_takeover, describe_standby
+from ccf_operator.domain.presentation.stopped_nodes_advice import add_signs_of_life
 from ccf_operator.domain.presentation.write_check_summary import (
     describe_unchecked,
     ledger_not_on_volume,
@@ -67,7 +68,7 @@ def describe_phase(state: PhaseState) -> Message:
     if state.reason is not Reason.STATUS_OUTDATED:
         message = image_summary.add_fallback(context.status, image_summary.add_image_refusal(context, message))
         message = message.with_details(*describe_fallbacks(context.status))
-    return add_deletion_advice(message, state.facts.deletion)
+    return add_deletion_advice(add_signs_of_life(context, message), state.facts.deletion)
 
 
 def with_obstacles(state: PhaseState, message: Message) -> Message:

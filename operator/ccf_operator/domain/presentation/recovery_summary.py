@@ -35,6 +35,7 @@ from ccf_operator.domain.presentation.message import (
 from ccf_operator.domain.presentation.network_advice import check_isolated_operator, check_operator_network
 from ccf_operator.domain.presentation.obstacle_advice import step_for
 from ccf_operator.domain.presentation.silent_nodes_advice import advise_on_silent_nodes, describe_problems
+from ccf_operator.domain.presentation.stopped_nodes_advice import advise_on_returned_nodes
 from ccf_operator.domain.quorum.quorum_loss import Deadlock
 from ccf_operator.domain.quorum.survivors import judge_deadlock
 from ccf_operator.domain.recovery.fencing import STOPPING
@@ -155,17 +156,8 @@ def advise_on_doubt(context: ReadOnlyContext) -> Message:
     if unclear:
         abort = _abort(context, "Alternatively, abort this attempt:")
         return for_decision(Action.ABORT, *advise_on_unreported(context, unclear), abort)
-    if alive := [record.name for record in context.status.current_nodes() if record.alive_evidence is not None]:
-        keep = Step(
-            f"The operator found {listed('node', alive)} still running on a Kubernetes node that was declared lost. "
-            "To keep the old service, remove the taint and let the kubelet register again."
-        )
-        abort = _abort(
-            context,
-            "Otherwise, stop the CCF process on that Kubernetes node, and then abort this attempt. A new attempt "
-            "starts after a Resume decision. To abort, run:",
-        )
-        return for_decision(Action.ABORT, keep, abort)
+    if alive := [record for record in context.status.current_nodes() if record.alive_evidence is not None]:
+        return advise_on_returned_nodes(context, alive)
     abort = _abort(
         context,
         "If the attempt stays in this state, abort it. If the old service then does not come back, resume recovery to "

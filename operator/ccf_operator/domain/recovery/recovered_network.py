@@ -107,11 +107,14 @@ def may_have_been_accepted(context: ReadOnlyContext) -> bool:
     the result is True if the members had an opportunity to accept.
     """
     awaits = awaited_step(recovering_view(context))
-    if context.attempt.timeline.accepted_at is not None:
+    if awaits not in (None, AwaitedStep.ACCEPT_SERVICE):
         return True
-    if awaits is None:
-        return _may_have_been_opened(context.attempt, context.now)
-    return awaits is not AwaitedStep.ACCEPT_SERVICE
+    return allows_acceptance(context.attempt, context.now, has_primary=awaits is not None)
+
+
+def allows_acceptance(attempt: Attempt, now: datetime, *, has_primary: bool) -> bool:
+    """Return whether the record of an attempt shows an acceptance, or cannot rule one out for lack of a primary."""
+    return attempt.timeline.accepted_at is not None or (not has_primary and _may_have_been_opened(attempt, now))
 
 
 @dataclass(frozen=True)

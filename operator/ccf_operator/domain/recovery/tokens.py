@@ -6,6 +6,7 @@ Every token depends on the UID of the CCFNetwork, so it is invalid for a network
 from __future__ import annotations
 
 from ccf_operator.api.attempt_status import Attempt
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.recovery.data_loss.findings import DiskDoubt, LossAssessment
 from ccf_operator.domain.recovery.data_loss.frozen_wording import frozen_sentences
 from ccf_operator.domain.recovery.ranking import best_candidate
@@ -62,6 +63,15 @@ def waiver_token(uid: str, attempt: Attempt) -> str:
 def pause_token(uid: str, attempt: int) -> str:
     """Return the token that resumes recovery after an administrator aborted this attempt."""
     return f"paused-{_digest(uid, attempt)}"
+
+
+def stopped_nodes_token(uid: str, status: NetworkStatus) -> str:
+    """Return the token that names stopped nodes, until an attempt begins or ends: `stopped-<digest>`.
+
+    No plain Abort accepts it. If an older CRD drops the names, the operator therefore refuses the decision.
+    """
+    attempt = status.attempt.number if status.attempt is not None else None
+    return f"stopped-{_digest(uid, attempt, status.counters.next_attempt)}"
 
 
 def token_belongs_to_attempt(token: str, attempt: Attempt, uid: str) -> bool:

@@ -356,6 +356,8 @@ def _must_keep_record(
         return False
     if old.ended is not None:
         return any(old.node_id in config.nodes for config in observed.configs)
+    if old.alive_evidence is not None:  # It has disproved the termination after which its volume was given away.
+        return True
     later = [record.generation for record in records if record.volume == old.volume]
     known = annotated.get(old.volume)
     if known is not None and known.network_uid == network_uid:

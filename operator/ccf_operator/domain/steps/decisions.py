@@ -90,11 +90,12 @@ def _carry_out(draft: Draft, ruling: rulings.Ruling) -> None:
             elif draft.attempt.winner is not None:
                 attempt_lifecycle.keep_recovered_ledgers(draft)
             attempt_lifecycle.abandon_attempt(draft, why)
-            # The administrator has seen which nodes are alive. Forget the earlier signs of life, so that a deleted or
-            # out-of-service Kubernetes node counts as proof of termination again.
-            for node in status.nodes:
-                node.alive_evidence = None
             status.paused = paused
+        case rulings.ConfirmStopped(nodes, abort):
+            for node in nodes:
+                node.alive_evidence = None
+            if abort is not None:
+                _carry_out(draft, abort)
         case rulings.Resume():
             status.paused = None
         case rulings.StartRecovery(start):

@@ -16,6 +16,7 @@ from ccf_operator.domain.nodes.disruptions import describe_disruption, disruptio
 from ccf_operator.domain.nodes.machines import machine_of_live_node, machine_of_pod
 from ccf_operator.domain.nodes.pod_progress import pod_state, update_read_progress
 from ccf_operator.domain.nodes.records import describe_removed_pod, end_of_never_created, has_unfinished_staging_pod
+from ccf_operator.domain.nodes.signs_of_life import responds, updated_alive_evidence
 from ccf_operator.domain.nodes.termination import (
     MACHINE_EVIDENCE,
     describe_termination,
@@ -102,46 +103,33 @@ def _update_termination(draft: Draft, record: NodeRecord) -> None:
     """Record the proof that a node has terminated, or revoke a proof that turns out to be wrong.
 
     Some proofs rest only on a declaration that the Kubernetes node is out of service or deleted. Such a proof does not
-    count if the CCF node still responds.
+    count if the CCF node was seen running despite a declaration.
     """
-    observation, before = draft.observation, record.ended
-    responds = _responds(draft, record)
-    if responds:
+    observation = draft.observation
+    if responds(draft, record):
         _record_response(draft, record)
-    if before is not None and responds and before.evidence in MACHINE_EVIDENCE:
-        _revoke_termination(draft, record, before)
-        return
+    before = record.ended
     if is_disproved(record):
         record.ended = None
     elif before is not None and not may_have_run_unseen(before):
         return  # The recorded proof needs no confirmation.
 
-    pod = draft.pod(record)
-    proof = prove_node_termination(record, pod, observation.machines, draft.now, observation.watched_since)
-    is_only_declared = proof is not None and proof.evidence in MACHINE_EVIDENCE
-    if is_only_declared and record.alive_evidence is not None:
+    proof = prove_node_termination(
+        record, draft.pod(record), observation.machines, draft.now, observation.watched_since
+    )
+    record.alive_evidence = updated_alive_evidence(draft, record, proof)
+    if record.alive_evidence is not None:
         record.note = record.alive_evidence
-        return
-    if is_only_declared and responds:
-        return
-    record.alive_evidence = None  # If its Kubernetes node is declared lost later, that counts as proof again.
-    if proof is not None and _is_new_proof(proof, before) and not has_unfinished_staging_pod(draft, record):
+    elif proof is not None and _is_new_proof(proof, before) and not has_unfinished_staging_pod(draft, record):
         _record_termination(draft, record, proof, before)
 
 
-def _responds(draft: Draft, record: NodeRecord) -> bool:
-    if record.name in draft.observation.responding_without_pod:
-        return True
-    answers = draft.observation.answers.get(record.name)
-    return answers is not None and answers.reached and draft.pod(record) is not None
-
-
 def _record_response(draft: Draft, record: NodeRecord) -> None:
-    """Record what a response proves: that the node runs even if its pod is gone, and that its host still exists."""
-    if record.name in draft.observation.responding_without_pod:
-        record.alive_evidence = f"Node {record.name} responded at {record.pod_ip} with its own key."
+    """Record what a response proves: that the node's host still exists, and that it was wrongly declared lost."""
     if record.machine is not None and record.machine.uid is not None:
         record.machine = machine_of_live_node(record.machine, draft.observation.machines)
+    if record.ended is not None and record.ended.evidence in MACHINE_EVIDENCE:
+        _revoke_termination(draft, record, record.ended)
 
 
 def _revoke_termination(draft: Draft, record: NodeRecord, wrong: Ended) -> None:

@@ -92,12 +92,11 @@ def test_active_writer_revokes_the_termination_and_blocks_candidates_on_its_volu
     assert again.status.next_step == wording
 
 
-def test_new_taint_or_kubelet_report_proves_termination_after_a_writer_was_found() -> None:
+def test_kubelet_report_but_no_new_taint_proves_termination_after_a_writer_was_found() -> None:
     taken_back = reconcile(reconcile(network()).status, machines={"m1": machine(), "m2": machine("m2")})
-    assert node(taken_back, "a").alive_evidence is None
-    given_anew = node(reconcile(taken_back.status), "a").ended
-    assert given_anew is not None
-    assert given_anew.evidence is TerminationEvidence.OUT_OF_SERVICE
+    assert node(reconcile(taken_back.status), "a").ended is None
+    unread = reconcile(reconcile(network()).status, machines=None)
+    assert node(reconcile(unread.status), "a").ended is None
     pods = {"a": pod("a", ccf=ended_container(), machine="m1"), "c": pod("c", machine="m2")}
     reported = reconcile(reconcile(network()).status, pods=pods)
     assert node(reported, "a").ended is not None

@@ -1,0 +1,59 @@
+"""Reports the nodes that outlived a taint or a deleted Node, and explains how to confirm that they have stopped."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from ccf_operator.api.decision import Action
+from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.decisions.preconditions import why_not_name_nodes
+from ccf_operator.domain.nodes.signs_of_life import describe_signs_of_life, nodes_seen_alive
+from ccf_operator.domain.presentation.message import Message, Step, commands_for, listed
+from ccf_operator.domain.recovery.tokens import stopped_nodes_token
+from ccf_operator.model.command_lines import stopped_node_flags
+
+
+def add_signs_of_life(context: ReadOnlyContext, message: Message) -> Message:
+    """Add the nodes that were seen alive to any message. An outdated status gets the steps too, before an adoption."""
+    message = message.with_details(describe_signs_of_life(context.status))
+    if context.status.outdated is None:
+        return message
+    return message.preceded_by(*stop_and_confirm(context, nodes_seen_alive(context.status)))
+
+
+def stop_and_confirm(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> list[Step]:
+    """Return the steps that end the evidence that these nodes run. There are none if the operator would refuse them."""
+    names = [record.name for record in nodes]
+    if not names or why_not_name_nodes(context.status, names) is not None:
+        return []
+    machines = sorted({record.machine.name for record in nodes if record.machine is not None})
+    where = f" on {listed('Kubernetes node', machines)}" if machines else ""
+    stop = Step(
+        f"To continue without {listed('node', names)}, stop each CCF process{where}, or power off its host. Then "
+        "confirm that. If a node that you name still runs, a recovery can fork the service. If the command aborts an "
+        "attempt, resume recovery afterwards. To confirm, run:",
+        commands_for(context).plugin("recovery abort", *stopped_node_flags(names)),
+    )
+    # Plugins hide `Step.without_plugin`, but a released plugin does not have the flag and must show the manifest.
+    return [stop, Step("If you have no plugin, or it lacks that flag, run:", _manifest(context, names))]
+
+
+def advise_on_returned_nodes(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> Message:
+    """Advise on an attempt whose proof of quorum loss these nodes have contradicted."""
+    names = [record.name for record in nodes]
+    keep = Step("To keep the old service, remove the taint and let the kubelet register again.")
+    required = RequiredAction(
+        actor=Actor.PERSON,
+        kind=ActionKind.DECIDE,
+        decision=Action.ABORT,
+        targets=names,
+        command=_manifest(context, names),
+    )
+    return Message(steps=(keep, *stop_and_confirm(context, nodes)), required=required)
+
+
+def _manifest(context: ReadOnlyContext, names: Sequence[str]) -> str:
+    token = stopped_nodes_token(context.uid, context.status)
+    return commands_for(context).decide(Action.ABORT, token, stopped_nodes=names)

@@ -1,0 +1,83 @@
+"""Runs `recovery abort` against a simulated network whose old nodes outlived a taint."""
+
+from __future__ import annotations
+
+import json
+import shlex
+
+import pytest
+
+from ccf_operator.api.decision import CCFRecoveryDecisionSpec
+from ccf_operator.cli.app import run
+from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed
+from ccf_operator.cli.errors import Exit
+from ccf_operator.domain.nodes.signs_of_life import describe_signs_of_life
+from ccf_operator.domain.observation import DecisionView
+from pages import commands
+from unit.cli.phases import network_object
+from unit.simulation.returned_majority import seen_running
+from unit.simulation.signs_of_life import seen_alive, stop
+
+ABORT = ["recovery", "abort", "bank", "-n", "default", "--yes"]
+
+
+@pytest.fixture
+def history(monkeypatch):
+    found = seen_running()
+    found.has_old_crd = False
+
+    async def respond(_kubectl, verb, kind, *flags, stdin=None):
+        if verb == "create":
+            spec = json.loads(stdin)["spec"]
+            if found.has_old_crd and spec.pop("stoppedNodes") and "--validate=strict" in flags:
+                raise KubectlFailed('strict decoding error: unknown field "spec.stoppedNodes"')
+            found.decisions.append(DecisionView("a", "uid-a", found.now, CCFRecoveryDecisionSpec.model_validate(spec)))
+            found.reconcile()
+            return json.dumps({"metadata": {"name": "a"}})
+        if kind.startswith("ccfrecoverydecisions"):
+            return json.dumps({"status": found.status.decision("a").model_dump(mode="json")})
+        if kind.startswith("ccfnetworks"):
+            raw = network_object(found)
+            raw["metadata"]["uid"] = found.cluster.network_uid
+            return json.dumps(raw)
+        return json.dumps({"items": []})
+
+    monkeypatch.setattr(Kubectl, "run", respond)
+    return found
+
+
+def printed(capsys) -> str:
+    return " ".join("".join(capsys.readouterr()).split())
+
+
+def test_plain_abort_shows_the_evidence_before_it_submits_and_keeps_it(history, capsys):
+    names, evidence = seen_alive(history), describe_signs_of_life(history.status)
+    assert run(ABORT) == 0
+    prompt = printed(capsys).partition("Created")[0]
+    assert evidence in prompt
+    assert "has terminated" not in prompt
+    assert seen_alive(history) == names
+
+
+def test_runbook_command_names_the_stopped_node_after_a_warning(history, capsys):
+    named, other = seen_alive(history)
+    stop(history, [named])
+    [command] = (block.text for block in commands("runbooks/two-services.md") if "--stopped-node" in block.text)
+    words = shlex.split(command.splitlines()[0].replace("$NODE", named))
+    assert run([*words[2:], "-n", "default", "--yes"]) == 0
+    assert "can fork the service" in printed(capsys).partition("Created")[0]
+    assert seen_alive(history) == [other]
+    assert history.status.paused is not None
+
+
+def test_wrong_name_submits_nothing(history, capsys):
+    assert run([*ABORT, "--stopped-node", "typo"]) == Exit.NOT_NOW
+    assert ", ".join(seen_alive(history)) in printed(capsys)
+    assert history.decisions == []
+
+
+def test_older_crd_gets_no_decision_without_the_names(history, capsys):
+    history.has_old_crd = True
+    assert run([*ABORT, "--stopped-node", seen_alive(history)[0]]) == Exit.CLUSTER
+    assert "Upgrade the operator and its CRDs" in printed(capsys)
+    assert history.decisions == []

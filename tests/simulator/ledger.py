@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 import logging
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from simulator import files
@@ -83,6 +84,24 @@ class LedgerDirectory:
     def began_after(self) -> int:
         """The seqno of the snapshot that this node joined from, or 0 if it has the whole ledger."""
         return self._began_after
+
+    @property
+    def is_behind(self) -> bool:
+        """Whether changes still wait for the disk. Only a `QueuedLedger` can be behind."""
+        return False
+
+    def after_writes(self, action: Callable[[], None]) -> None:
+        """Run `action` once all earlier changes are written."""
+        action()
+
+    async def written(self) -> None:
+        """Wait until all earlier changes are written."""
+        done = asyncio.Event()
+        self.after_writes(done.set)
+        await done.wait()
+
+    def abandon(self) -> None:
+        """Discard the changes that still wait for the disk, as the end of the process does."""
 
     def committed_chunk(self, seqno: int) -> Path | None:
         """Return the committed file in the main directory that holds `seqno`, if there is one."""

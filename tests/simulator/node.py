@@ -12,6 +12,7 @@ import os
 import ssl
 import traceback
 from collections.abc import Callable, Coroutine, Mapping
+from functools import partial
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -27,6 +28,7 @@ from simulator.identity import KeyPair, Validity
 from simulator.identity_history import IdentityHistory
 from simulator.kv import Store, Tx, TxID
 from simulator.ledger import LedgerDirectory, LedgerError, is_empty
+from simulator.ledger_queue import QueuedLedger
 from simulator.links import Links
 from simulator.node_call import interface_of
 from simulator.nodes_table import NodeInfo
@@ -68,6 +70,7 @@ class SimulatedNode:
         self._exit: asyncio.Future[NodeExit] | None = None
         self._service_context: ssl.SSLContext | None = None
         self._transport: Transport | None = None
+        self._ledger: LedgerDirectory | None = None
         self._ended = False
         self._closing: asyncio.Future[None] | None = None
 
@@ -165,6 +168,8 @@ class SimulatedNode:
 
     def _end(self) -> None:
         self._ended = True
+        if self._ledger is not None:
+            self._ledger.abandon()
         for task in list(self._tasks):
             task.cancel()
         for listener in self._listeners.values():
@@ -180,7 +185,9 @@ class SimulatedNode:
             )
         if isinstance(command, StartCommand):
             self._require_empty_ledgers()
-        ledger = LedgerDirectory(
+        is_queued = config.build.has(Behaviour.LEDGER_WRITTEN_BY_TASK)
+        open_ledger = partial(QueuedLedger, on_error=self.fail) if is_queued else LedgerDirectory
+        ledger = self._ledger = open_ledger(
             config.ledger_directory,
             config.read_only_ledgers,
             chunk_size=config.chunk_size,
@@ -198,7 +205,7 @@ class SimulatedNode:
             on_message=self._receive,
             on_forward=self._answer_forwarded,
         )
-        self.links = Links(self._transport)
+        self.links = Links(self._transport, ledger)
         await self._listen()
         if self._ended:
             return
@@ -532,6 +539,7 @@ class SimulatedNode:
         except (NodeExit, LedgerError, raft.EntryRejected) as error:
             self.fail(error)
             raise
+        await self.ledger.written()
         return _pack_response(response)
 
 

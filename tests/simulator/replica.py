@@ -95,6 +95,8 @@ class Replica:
         return self.store.view_at(seqno) or 0
 
     def read(self, first: int, last: int) -> Sequence[bytes]:
+        if self.ledger.is_behind:
+            raise EntriesUnavailable("earlier writes have not finished")
         try:
             entries = list(split_entries(self.ledger.read_range(first, last)))
         except NoEntry as error:

@@ -229,8 +229,8 @@ class Behaviour(enum.Enum):
         since="7.0.5",
     )
     LEDGER_WRITTEN_BY_TASK = _row(
-        "a failed ledger write is a failed task with a stack trace; before, a ring buffer message",
-        "#8405",
+        "a task writes the ledger: a failed write has a stack trace, and a hung one stops only the messages to peers",
+        "#8405; src/host/ledger_subsystem.h, src/host/node_connections.h",
         since="7.0.19",
     )
     FATAL_MESSAGES_ON_STDERR_INFERRED = _row(

@@ -13,7 +13,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation.measurements import measure
 from ccf_operator.model.names import node_name
 from integration.alert_rules import ALERTS, BANK, DRILL, check_alerts, firing
-from unit.simulation import scenarios
+from unit.simulation import hang_history, scenarios
 from unit.simulation.cloud import production_network, replace_host
 from unit.simulation.history import History
 from unit.simulation.running_service import backups, primary
@@ -133,6 +133,17 @@ def test_hung_minority_is_a_warning_and_hung_majority_is_critical(scrapes, check
     scrapes.change_leader(1)
     scrapes.add(samples, 5)
     scrapes.expect(late)
+    check()
+
+
+def test_crash_and_a_hung_disk_of_a_node_that_still_responds_are_critical(scrapes, check):
+    history = hang_history.network(hang_history.Setup(durability="Synchronous", version="7.0.19"))
+    hung, crashed = backups(history)
+    history.hang_disk(hung.pod)
+    history.kill(crashed.pod)
+    history.run(3 * hang_history.WAIT)
+    scrapes.add(measured(history), 6)
+    scrapes.expect(DOWN)
     check()
 
 

@@ -126,6 +126,8 @@ class Process:
     """Whether it hangs, as after SIGSTOP. Only SIGKILL terminates it."""
     waits_for_disk: bool = False
     """Whether it hangs in a write. No signal terminates it until the write returns."""
+    written_before_hang: Log | None = None
+    """Its entries on the disk, while only a worker thread waits for that disk. It receives but cannot send."""
     is_kill_pending: bool = False
     drops_incoming: bool = False
     """Whether the messages from its peers are lost."""
@@ -185,11 +187,20 @@ class Process:
 
     @property
     def runs(self) -> bool:
-        return self.alive and not self.frozen and not self.waits_for_disk
+        return self.alive and not self.is_blocked
+
+    @property
+    def is_blocked(self) -> bool:
+        """Whether all of its threads hang."""
+        return self.frozen or (self.waits_for_disk and self.written_before_hang is None)
+
+    def has(self, behaviour: Behaviour) -> bool:
+        return self.version is not None and Version.parse(self.version).has(behaviour)
 
     def reaches(self, other: Process) -> bool:
         """Return whether the network delivers its messages to `other`."""
-        return self is other or (self.side == other.side and not self.drops_outgoing and not other.drops_incoming)
+        sends = not self.drops_outgoing and self.written_before_hang is None
+        return self is other or (sends and self.side == other.side and not other.drops_incoming)
 
     def is_connected_to(self, other: Process) -> bool:
         return self.reaches(other) and other.reaches(self)
@@ -198,7 +209,21 @@ class Process:
         self.disk.entries.append(entry)
         self.unwritten = 0
 
+    def wait_for_disk(self) -> None:
+        if not self.waits_for_disk and self.has(Behaviour.LEDGER_WRITTEN_BY_TASK):
+            self.written_before_hang = self.disk.entries[: len(self.disk.entries) - self.unwritten]
+        self.waits_for_disk = True
+
+    def finish_write(self) -> None:
+        """Continue after the disk has returned. A pending SIGKILL discards the queued writes."""
+        if self.is_kill_pending:
+            self.terminate()
+        self.waits_for_disk, self.written_before_hang = False, None
+
     def terminate(self) -> None:
+        if self.alive and self.written_before_hang is not None:
+            self.take(self.prefix + self.written_before_hang)
+            self.unwritten = 0
         if self.alive and self.unwritten:
             del self.disk.entries[-self.unwritten :]
         if self.alive and self.cached_in_vm:
@@ -225,7 +250,7 @@ class Process:
 
     def become_follower(self) -> None:
         self.leads, self.primary = False, None
-        if self.version is None or not Version.parse(self.version).has(Behaviour.FOLLOWERS_KEEP_UNSIGNED_ENTRIES):
+        if not self.has(Behaviour.FOLLOWERS_KEEP_UNSIGNED_ENTRIES):
             self.discard_unsigned()
 
     def active(self) -> list[tuple[int, frozenset[str]]]:
@@ -260,24 +285,27 @@ class Ccf:
         """Whether nodes answer `/node/state` before they are in a service, as releases before 7.0.12 do."""
         self.replays_slowly = False
         """Whether new candidates keep replaying until a test clears their `replaying`."""
+        self.version: str | None = None
+        """The CCF version of new processes."""
 
     # Starting
 
     def start(self, pod: str, disk: Generation) -> Process:
-        process = Process(pod, [], disk, view=2)
+        process = Process(pod, [], disk, view=2, version=self.version)
         key = digest(f"service of {pod}")
         process.append(Entry(2, self._new("create"), key, OPENING, frozenset({process.node_id})))
         return self._lead(process)
 
     def recover(self, pod: str, base: Log, disk: Generation) -> Process:
-        process = Process(pod, list(base), disk, view=base[-1].view + 2, replaying=self.replays_slowly)
+        view = base[-1].view + 2
+        process = Process(pod, list(base), disk, view=view, replaying=self.replays_slowly, version=self.version)
         key = digest(f"service of {pod}")
         nodes = frozenset({process.node_id})
         process.append(Entry(process.view, self._new("create"), key, RECOVERING, nodes))
         return self._lead(process)
 
     def join(self, pod: str, target: str, certificate: str | None, disk: Generation) -> Process:
-        process = Process(pod, [], disk, target=target, certificate=certificate)
+        process = Process(pod, [], disk, target=target, certificate=certificate, version=self.version)
         if self.next_joiners_get:
             process.gets = self.next_joiners_get.pop(0)
         self.processes[pod] = process
@@ -461,7 +489,7 @@ class Ccf:
     # Node responses
 
     def answers(self, process: Process) -> NodeAnswers:
-        if process.mute or process.frozen or process.waits_for_disk:
+        if process.mute or process.is_blocked:
             return NodeAnswers(
                 problem="timed out", silence=ConnectionFailure(UnresponsiveCause.NO_REPLY, "connected, then nothing")
             )

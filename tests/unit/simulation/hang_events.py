@@ -38,6 +38,11 @@ def _reject_entries(history, pod):
     history.write()
 
 
+def _delay_sync(history, pod):
+    """The disk is too slow for the sync, but the node's own writes still reach the page cache."""
+    pod.sync_hangs_since = pod.sync_hangs_since or history.now
+
+
 def _isolate_host(history, pod):
     """Its kubelet cannot stop the node, which therefore can return long after its removal."""
     history.cluster.disconnect_host(pod.machine)
@@ -168,6 +173,7 @@ _HANDLERS = {
     **_HARMLESS,
     "exit": _on_working_node(lambda history, pod: history.kill(pod.name)),
     "hide": _set("mute"),
+    "slow sync": _on_working_node(_delay_sync),
     "miss answer": _miss_answer,
     "flap": _flap,
     "hang newest": _hang_newest,

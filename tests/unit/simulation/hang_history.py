@@ -38,6 +38,8 @@ class Setup:
     standing_approval: bool = False
     replaces: bool = True
     fences: bool = True
+    version: str | None = None
+    """The CCF version that the nodes report. From 7.0.19, a node with a hung disk still responds."""
 
 
 class HangHistory(ScrubbedHistory):
@@ -48,6 +50,7 @@ class HangHistory(ScrubbedHistory):
         zones = ("abc" * 3)[: setup.nodes + setup.spare_hosts]
         self.cluster = (CloudKubernetes if setup.cloud else ZonedKubernetes)(self.ccf, zones, labels.ZONE)
         self.cluster.settings = self.spec.pods
+        self.ccf.version = setup.version
         self.setup = setup
         self.counts = Counter[str]()
         self.invariants = HangInvariants()

@@ -16,6 +16,7 @@ from unit.simulation.kubernetes_model import Violation
 SERVICE_LABELS = frozenset({labels.TRAFFIC, labels.GOVERNANCE, labels.PRIMARY})
 TRAFFIC_ENDS_WITHIN = timedelta(seconds=8)
 ELECTION_SETTLES_WITHIN = timedelta(seconds=2)
+SYNC_OVERDUE_SECONDS = 10
 
 
 def participants(history) -> set[str]:
@@ -115,8 +116,10 @@ class HangInvariants(Invariants):
         if history.now - self._could_commit_at < wait:
             raise Violation(f"a service is fenced before its wait has passed: it committed at {self._could_commit_at}")
         pods = (history.cluster.pods.get(record.name) for record in history.status.live_nodes())
-        if all(pod is not None and history.responds_to_operator(pod) for pod in pods):
+        if all(pod is not None and _seems_responsive(history, pod) for pod in pods):
             raise Violation("a service is fenced on a timer although every running node responds")
+        if any(pod.process.waits_for_disk and history.responds_to_operator(pod) for pod in history.processes()):
+            history.counts["timed fencing while a node with a hung disk responds"] += 1
         if not _has_hidden_fault(history):
             self._undisturbed_attempt = history.status.attempt.number
 
@@ -271,6 +274,12 @@ class HangInvariants(Invariants):
                 raise Violation(f"a Service selects {pod.name} after its removal")
 
 
+def _seems_responsive(history, pod) -> bool:
+    """Return whether a node responds to the operator, and has no `sync` container that reports an overdue sync."""
+    report = history.cluster.sync_reports(history.now).get(pod.name)
+    return history.responds_to_operator(pod) and (report is None or report.age <= SYNC_OVERDUE_SECONDS)
+
+
 def _is_unseen(history, pod) -> bool:
     return pod.process is not None and not history.responds_to_operator(pod)
 
@@ -296,7 +305,7 @@ def _planned_service_labels(pod, effects) -> set[str]:
 
 def _check_early_removal(history, pod) -> None:
     """A node that still counts as serving may lose its clients only if the operator and the primary both miss it."""
-    if history.responds_to_operator(pod):
+    if _seems_responsive(history, pod):
         raise Violation(f"{pod.name} loses its clients although it responds")
     if history.cut_off_since is not None:
         raise Violation(f"{pod.name} loses its clients while the operator is cut off")

@@ -613,7 +613,7 @@ class Kubernetes:
 
     def _stop(self, pod: Pod, process: Process, now: datetime) -> None:
         """Send SIGTERM, and SIGKILL after the grace period."""
-        if process.runs:
+        if process.runs and not process.waits_for_disk:
             self._end(process)
             pod.seen = ContainerView(started_at=now, terminated=Terminated(0, "Completed"))
             return
@@ -822,7 +822,7 @@ class Kubernetes:
         self.claims[volume].hangs = True
         for pod in self._writers(volume):
             assert pod.process is not None
-            pod.process.waits_for_disk = True
+            pod.process.wait_for_disk()
             pod.sync_hangs_since = pod.sync_hangs_since or now
 
     def thaw_disk(self, volume: str) -> None:
@@ -835,9 +835,7 @@ class Kubernetes:
             pod.stage_hangs = False
             pod.sync_hangs_since = None
             if pod.process is not None:
-                pod.process.waits_for_disk = False
-                if pod.process.is_kill_pending:
-                    pod.process.terminate()
+                pod.process.finish_write()
 
     def power_off(self, name: str, *, unsynced: int = 0) -> None:
         """Cut the power. Each ledger loses up to `unsynced` entries that are not synced, even if CCF has exited."""

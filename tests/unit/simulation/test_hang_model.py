@@ -80,3 +80,29 @@ def test_removed_node_returns_with_its_old_configuration_and_no_primary(was_prim
     reported = consensus(history, node)
     assert [config.nodes for config in reported.configs] == [before]
     assert (reported.membership, reported.primary_id) == ("Active", None)
+
+
+@pytest.mark.parametrize(("version", "responds"), [("7.0.18", False), ("7.0.19", True)])
+def test_node_with_a_hung_disk_sends_nothing_but_responds_in_newer_releases(version, responds):
+    history = opened()
+    node = backups(history)[0]
+    node.version, seqno = version, len(node.log)
+    history.hang_disk(node.pod)
+    history.write()
+    history.pass_time(60)
+    assert consensus(history, primary(history)).acks[node.node_id] == Ack(seqno, 60_010)
+    assert history.ccf.answers(node).reached is responds
+    assert (node.commit > seqno) is responds
+
+
+@pytest.mark.parametrize("is_killed", [False, True])
+def test_entries_that_wait_for_a_hung_disk_are_lost_with_the_process(is_killed):
+    history = opened()
+    node = backups(history)[0]
+    node.version, seqno = "7.0.19", len(node.log)
+    volume = history.hang_disk(node.pod)
+    history.write()
+    if is_killed:
+        history.kill(node.pod)
+    history.cluster.thaw_disk(volume)
+    assert (len(node.log) == seqno) is is_killed

@@ -75,6 +75,7 @@ class Capability(StrEnum):
     REPLICATION_RESUMES = "ReplicationResumes"
     REPLIES_BEFORE_WRITES = "RepliesBeforeWrites"
     BACKPRESSURE_OF_SLOW_DISKS = "BackpressureOfSlowDisks"
+    RESPONDS_WITH_HUNG_DISK = "RespondsWithHungDisk"
 
     COSE_ONLY_LEDGERS = "COSEOnlyLedgers"
     EQUAL_CHUNKS = "EqualChunks"
@@ -368,6 +369,12 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
         "A primary or backup node whose disk falls behind returns 503. A backup node also ignores the primary during "
         "that time, so slow disks can cause elections.",
         "#8405",
+    ),
+    Capability.RESPONDS_WITH_HUNG_DISK: Row(
+        since("7.0.19"),
+        "A node whose disk hangs still answers `/node` requests, but sends nothing to its peers. The operator "
+        "therefore suspects the disk of a node that the primary does not hear. Earlier releases stop responding.",
+        "#8405; `src/host/ledger_subsystem.h`, `src/host/node_connections.h`",
     ),
     # Ledgers.
     Capability.COSE_ONLY_LEDGERS: Row(

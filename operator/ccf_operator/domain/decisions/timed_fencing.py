@@ -27,8 +27,8 @@ from ccf_operator.domain.nodes.records import voting_node_ids
 from ccf_operator.domain.protection.opening_hold import nodes_to_check
 from ccf_operator.domain.protection.platform import nodes_not_on_snp, requires_snp
 from ccf_operator.domain.quorum.quorum_loss import Deadlock, QuorumLoss, deciding_minority
-from ccf_operator.domain.quorum.stuck_quorum import leaderless_nodes
-from ccf_operator.domain.quorum.survivors import is_being_fenced, nodes_without_answer
+from ccf_operator.domain.quorum.stuck_quorum import leaderless_nodes, silent_or_stuck_nodes
+from ccf_operator.domain.quorum.survivors import is_being_fenced
 from ccf_operator.domain.recovery.data_loss.assessment import doubt_despite_trusted_disks
 from ccf_operator.domain.recovery.fencing import may_still_answer
 from ccf_operator.domain.recovery.next_attempt import is_latest_generation, survivors_to_keep
@@ -84,7 +84,7 @@ def recovery_obstacle(context: ReadOnlyContext) -> str | None:
 def joiner_obstacle(context: ReadOnlyContext) -> str | None:
     """Return an obstacle if the quorum may only be waiting for a new node to load its snapshot."""
     voters = voting_node_ids(context.status)
-    for record in nodes_without_answer(context):
+    for record in silent_or_stuck_nodes(context):
         if record.joined_at is None and record.node_id in voters and is_reported_running(context, record):
             return f"Node {record.name} has never caught up, and may be loading a snapshot."
     return None

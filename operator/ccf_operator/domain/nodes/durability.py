@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from ccf_operator.api.durability import Durability, NodeDurability, SyncState
 from ccf_operator.api.node_status import Command, Ended, Machine, NodeRecord, TerminationEvidence
+from ccf_operator.ccf.versions.capabilities import Capability, supports
+from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.contract.stage_report import Outcome, Report, parse_report
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import MACHINE_EVIDENCE, has_run_on
@@ -63,6 +65,12 @@ def is_sync_stuck(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Return whether a node's `sync` container responds, and reports a sync that neither finishes nor fails."""
     report = context.observation.syncs.get(record.name)
     return report is not None and report.is_overdue and report.problem is None
+
+
+def may_respond_with_hung_disk(record: NodeRecord) -> bool:
+    """Return whether a node's responses prove nothing about its disk. That includes a node of an unknown version."""
+    version = version_or_none(record.ccf_version)
+    return version is None or supports(version, Capability.RESPONDS_WITH_HUNG_DISK)
 
 
 def _failed(known: NodeDurability, message: str) -> NodeDurability:

@@ -12,6 +12,7 @@ from ccf_operator.domain.membership.joiner_planning import service_joiners
 from ccf_operator.domain.membership.scaling import coming_joiners
 from ccf_operator.domain.nodes.records import voting_node_ids
 from ccf_operator.domain.nodes.unresponsive import unresponsive_nodes
+from ccf_operator.domain.presentation.disk_advice import check_disks
 from ccf_operator.domain.presentation.machine_advice import (
     advise_on_machines,
     is_stuck_terminating,
@@ -84,7 +85,7 @@ def diagnose(context: ReadOnlyContext, record: NodeRecord, cause: AbsenceCause) 
         case AbsenceCause.REJECTS_ENTRIES:
             return [Step(f"Node {record.name} is connected to the primary but does not accept its transactions.")]
         case AbsenceCause.DISCONNECTED | AbsenceCause.OTHER:
-            return check_node_network(context.observation)
+            return [*check_node_network(context.observation), *check_disks(context, [record])]
 
 
 def _request_replacement(context: ReadOnlyContext, record: NodeRecord) -> Step:

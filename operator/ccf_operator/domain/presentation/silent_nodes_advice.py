@@ -23,6 +23,7 @@ from ccf_operator.domain.nodes import unresponsive
 from ccf_operator.domain.nodes.liveness import evidence_of_life, is_reported_running
 from ccf_operator.domain.nodes.pod_progress import describe_state
 from ccf_operator.domain.nodes.published_names import joiners_without_record
+from ccf_operator.domain.presentation.disk_advice import check_disks
 from ccf_operator.domain.presentation.failed_nodes_advice import advise_on_failed_nodes
 from ccf_operator.domain.presentation.machine_advice import advise_on_machines
 from ccf_operator.domain.presentation.message import (
@@ -146,7 +147,7 @@ def _check_before_recovery(context: ReadOnlyContext, observed: ServiceView, sile
         checks = check_network_before_ending(context, living)
         checks += advise_on_machines(context, maybe_lost) if maybe_lost else []
     elif observed.answers and not maybe_lost:
-        checks = check_node_network(context.observation)
+        checks = [*check_node_network(context.observation), *check_disks(context, context.status.service_nodes())]
     else:
         return for_person(
             ActionKind.RELEASE_MACHINES,

@@ -6,6 +6,7 @@ from ccf_operator.api.decision import Action
 from ccf_operator.api.node_status import AbsenceCause
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions.timed_fencing import fencing_obstacle, joiner_obstacle, recovery_obstacle
+from ccf_operator.domain.nodes.durability import is_sync_stuck
 from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.nodes.unresponsive import unresponsive_nodes
 from ccf_operator.domain.presentation.failed_nodes_advice import diagnose
@@ -47,11 +48,12 @@ def _describe_plan(context: ReadOnlyContext) -> list[Step]:
 
 
 def describe_hangs(context: ReadOnlyContext, observed: ServiceView) -> list[Step]:
-    """Return the diagnosis of the nodes that seem to hang. It is empty unless another node reports no primary."""
-    if not leaderless_nodes(context):
-        return []
+    """Return the diagnosis of the nodes that seem to hang. Silence counts only if another node reports no primary."""
+    silent = unresponsive_nodes(silent_nodes(context, observed), context.now) if leaderless_nodes(context) else []
     steps = []
-    for record in unresponsive_nodes(silent_nodes(context, observed), context.now):
+    for record in context.status.service_nodes():
+        if record not in silent and not is_sync_stuck(context, record):
+            continue
         cause = cause_of_silence(context, record)
         if cause in (AbsenceCause.HUNG, AbsenceCause.DISK_HUNG):
             steps += diagnose(context, record, cause)

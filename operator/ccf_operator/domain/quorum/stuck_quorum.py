@@ -2,6 +2,9 @@
 
 An unresponsive node may be healthy. But a commit needs a majority that follows one primary, so nothing commits while
 every majority contains a node that has terminated or that reports no primary.
+
+A node whose sync is stuck counts as unresponsive even if it answers, because it may be unable to send to its peers.
+Its answers can then only prevent fencing.
 """
 
 from __future__ import annotations
@@ -13,6 +16,7 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.service_status import Configuration, StuckQuorum
 from ccf_operator.ccf.states import MembershipState
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.nodes.durability import is_sync_stuck
 from ccf_operator.domain.nodes.pod_progress import may_have_started
 from ccf_operator.domain.quorum.deadlock import NOT_PRIMARY
 from ccf_operator.domain.quorum.quorum_loss import judge_loss, majority
@@ -38,6 +42,13 @@ def is_quorum_stuck(context: ReadOnlyContext, observed: ServiceView) -> bool:
     return judge_loss(possibly_active(context, observed, known), outside_a_quorum, observed.testimonies()).proven
 
 
+def silent_or_stuck_nodes(context: ReadOnlyContext) -> list[NodeRecord]:
+    """Return the nodes that count as unresponsive: those without an answer, and those whose sync is stuck."""
+    silent = nodes_without_answer(context)
+    running = (record for record in context.status.service_nodes() if record.ended is None)
+    return [*silent, *(record for record in running if is_sync_stuck(context, record) and record not in silent)]
+
+
 def leaderless_nodes(context: ReadOnlyContext) -> list[NodeRecord]:
     """Return the running nodes that report no primary, and those that the operator is fencing for that reason."""
     running = (record for record in context.status.service_nodes() if record.ended is None)
@@ -46,7 +57,7 @@ def leaderless_nodes(context: ReadOnlyContext) -> list[NodeRecord]:
 
 def _reports_no_primary(context: ReadOnlyContext, record: NodeRecord) -> bool:
     answers = context.answers(record)
-    if answers is None or read_survivor(context, record) is None:
+    if answers is None or read_survivor(context, record) is None or is_sync_stuck(context, record):
         return False
     consensus = answers.consensus
     if consensus is None:
@@ -58,7 +69,7 @@ def _reports_no_primary(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 def depends_on_silent_nodes(context: ReadOnlyContext, known: Configuration, leaderless: Set[str]) -> bool:
     """Return whether the responding nodes are too few for a quorum. Otherwise, the service heals with its network."""
-    silent = {id_or_name(record) for record in nodes_without_answer(context)} - leaderless
+    silent = {id_or_name(record) for record in silent_or_stuck_nodes(context)} - leaderless
     configurations = map(frozenset, (known.nodes, *known.pending))
     return any(nodes & silent and len(nodes & leaderless) < majority(len(nodes)) for nodes in configurations)
 
@@ -67,7 +78,7 @@ def may_have_unknown_voters(context: ReadOnlyContext, voters: Set[str]) -> bool:
     """Return whether a voter has no record, or an unresponsive joiner may have replaced a voter unobserved."""
     if any(context.status.by_node_id(node) is None for node in voters):
         return True
-    silent = (record for record in nodes_without_answer(context) if not is_being_fenced(context, record))
+    silent = (record for record in silent_or_stuck_nodes(context) if not is_being_fenced(context, record))
     joiners = (record for record in silent if record.joined_at is None and record.node_id not in voters)
     return any(may_have_started(record, context.pod(record)) for record in joiners)
 

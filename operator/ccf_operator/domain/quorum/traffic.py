@@ -13,6 +13,7 @@ from datetime import timedelta
 
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.nodes.durability import is_sync_stuck
 from ccf_operator.domain.nodes.unresponsive import gave_no_response
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.quorum.service import ServiceView, view_recorded_service
@@ -42,6 +43,8 @@ def seems_hung(context: ReadOnlyContext, view: ServiceView, record: NodeRecord, 
     answers = context.observation.answers.get(record.name)
     if answers is None:
         return False
+    if is_sync_stuck(context, record) and is_missed(view, record):
+        return True  # The node may still respond, but it cannot forward a write.
     if not gave_no_response(answers):
         # A poll that the hang interrupted ends with its early responses. They do not show that the node is back.
         return not is_selected and bool(answers.problem) and is_missed(view, record)

@@ -2,7 +2,7 @@
 
 The operator stops a node of the old service only after that node had a chance to disprove the quorum loss. The node
 must have reported its consensus state, or that it is still waiting to join. An unresponsive node keeps running, and its
-volume is skipped.
+volume is skipped. So does a node whose sync is stuck, until terminations have proven the loss.
 """
 
 from __future__ import annotations
@@ -18,6 +18,7 @@ from ccf_operator.api.volume_status import ScrubFailure
 from ccf_operator.domain.cluster.deletions import why_not_readable
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import DeletePod
+from ccf_operator.domain.nodes.durability import is_sync_stuck
 from ccf_operator.domain.nodes.termination import prove_pod_termination
 from ccf_operator.domain.nodes.unreported import unreported_state
 from ccf_operator.domain.observation import MachineView, Observation, only_reads
@@ -60,6 +61,8 @@ def nodes_to_fence(context: ReadOnlyContext, candidate: Candidate, loss: QuorumL
     def may_stop(record: NodeRecord) -> bool:
         if record.ended is not None:
             return True
+        if is_sync_stuck(context, record) and not loss.proven:
+            return False  # It may never exit, so stopping it would not prove the loss.
         return loss.permits_fencing and (record.attempt is not None or read_survivor(context, record) is not None)
 
     return [
@@ -107,8 +110,8 @@ def revocably_fenced(context: ReadOnlyContext) -> Iterator[NodeRecord]:
 def why_volume_stays_in_use(context: ReadOnlyContext, candidate: Candidate) -> str | None:
     """Return why waiting cannot free a candidate's volume, or None if waiting may help.
 
-    Waiting does not help if the nodes on the volume are unresponsive, or if the API server refuses to delete their
-    pods. The result is always None for a candidate that already has a node or a result.
+    Waiting does not help if the nodes on the volume are unresponsive or wait for their disk, or if the API server
+    refuses to delete their pods. The result is always None for a candidate that already has a node or a result.
     """
     waited = _waited(context.attempt, context.now)
     if waited < REPORTED_WITHIN or candidate.result is not None or candidate.node is not None:
@@ -116,6 +119,8 @@ def why_volume_stays_in_use(context: ReadOnlyContext, candidate: Candidate) -> s
     running = _running_nodes(context.status, candidate)
     if not running or any(may_still_answer(context.observation, record) for record in running):
         return None
+    if all(is_sync_stuck(context, record) for record in running):
+        return f"The disk of node {running[0].name} hangs."
     if all(record.stop is None for record in running):
         return f"Node {running[0].name} is unresponsive."
     stuck = all(record.stop is None or _cannot_be_stopped(context.observation, record) for record in running)

@@ -17,6 +17,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import service_joiners
 from ccf_operator.domain.membership.scaling import coming_joiners, removals_by_operator_member
 from ccf_operator.domain.nodes.disruptions import disruption_of
+from ccf_operator.domain.nodes.durability import may_respond_with_hung_disk
 from ccf_operator.domain.placement.departures import Outgoing
 from ccf_operator.domain.quorum.eviction_protection import runs_in_pending_pod
 from ccf_operator.domain.quorum.node_verdict import is_working
@@ -146,6 +147,14 @@ def volumes_to_set_aside(status: NetworkStatus, rollout_spec: Rollout) -> Iterat
             yield volume, f"The ledger of node {record.name} on this volume is corrupted."
         elif record.absence is not None and record.absence.cause is AbsenceCause.DISK_HUNG:
             yield volume, f"The writes of node {record.name} to this volume did not finish."
+        elif _may_have_hung_disk(record):
+            yield volume, f"The primary lost contact with node {record.name}, and this volume may be the cause."
+
+
+def _may_have_hung_disk(record: NodeRecord) -> bool:
+    """Return whether a node's absence can also be explained by a disk that hangs."""
+    is_unheard = record.absence is not None and record.absence.cause is AbsenceCause.DISCONNECTED
+    return is_unheard and may_respond_with_hung_disk(record)
 
 
 def nodes_to_replace(context: ReadOnlyContext, observed: ServiceView, *, rolls_back: bool = False) -> list[NodeRecord]:

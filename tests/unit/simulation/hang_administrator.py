@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 
+from ccf_operator.api.decision import Action
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import Phase
 from ccf_operator.model.names import NODE_PORT, OPERATOR_PORT
@@ -215,11 +216,24 @@ def _resume_rollout(history: HangHistory, advice: str) -> bool:
     return history.generation != before
 
 
+def _exclude_volumes(history: HangHistory, advice: str) -> bool:
+    """An exclusion is only for a volume whose candidate cannot finish."""
+    volumes = re.findall(r"^To continue without volume (\S+), run:", advice, re.MULTILINE)
+    for pod in history.processes():
+        works = history.responds_to_operator(pod) and not history.cluster.claims[pod.volume].hangs
+        if pod.volume in volumes and pod.record.attempt is not None and works:
+            raise Violation(f"the status advises the exclusion of a candidate that works: {advice}")
+    for volume in volumes:
+        history.decide(Action.EXCLUDE, volume=volume)
+    return bool(volumes)
+
+
 def _decide(history: HangHistory, advice: str) -> bool:
     """A recovery is only for a service that clients cannot use."""
     before = len(history.decisions)
     token = history.shown_token()
-    is_decided = any(decision.spec.token == token and decision.state != "Rejected" for decision in history.decisions)
+    earlier = (decision for decision in history.decisions if decision.spec.action is not Action.EXCLUDE)
+    is_decided = any(decision.spec.token == token and decision.state != "Rejected" for decision in earlier)
     if token is not None and token in advice and not is_decided and (history.status.attempt or not commits(history)):
         history.make_requested_decision()
     return len(history.decisions) > before
@@ -233,6 +247,7 @@ _STEPS = {
     "deletes pods": _delete_pods,
     "adds hosts": _add_hosts,
     "resumes the rollout": _resume_rollout,
+    "excludes volumes": _exclude_volumes,
     "makes a decision": _decide,
     "restarts hosts": _restart_hosts,
     "repairs disks": _repair_disks,

@@ -78,6 +78,12 @@ def _slow_repair(random: Random, setup: Setup) -> tuple[Setup, list[tuple[str, .
     return replace(setup, nodes=3, spare_hosts=0), [*start, *wait]
 
 
+def _stalled_recovery(setup: Setup) -> tuple[Setup, list[tuple[str, ...]]]:
+    """Return a setup and a plot in which a recovery needs a volume whose candidate makes no progress."""
+    plot = [("write",), ("hang disk",), ("reboot",), ("run",), ("run", "run", "end hangs", *HANGS)]
+    return replace(setup, durability="Periodic"), plot
+
+
 def script_of(seed: int) -> Script:
     random = Random(seed)
     setup = _random_setup(random)
@@ -85,6 +91,8 @@ def script_of(seed: int) -> Script:
     plot = _random_plot(random, setup.nodes)
     if seed % 5 == 0:  # This draws no number, so the other seeds keep their histories.
         setup, plot = _slow_repair(random, setup)
+    elif seed % 10 == 3:
+        setup, plot = _stalled_recovery(setup)
     if random.random() < 0.25:
         plot += [("run",), *_random_plot(random, setup.nodes)]
     for _ in range(random.randrange(4)):

@@ -13,12 +13,16 @@ from ccf_operator.api.decision import Action
 from ccf_operator.api.node_status import PodState, StageProgress
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
+from ccf_operator.api.spec import SnapshotBefore
+from ccf_operator.contract.archive import Task
 from ccf_operator.domain.decide import decide
+from unit.simulation import unattended_search
 from unit.simulation.hang_history import HangHistory, Setup, network
 from unit.simulation.hang_invariants import commits
 from unit.simulation.power_events import UNSYNCED
-from unit.simulation.running_service import backups
+from unit.simulation.running_service import backups, run_for
 from unit.simulation.scenarios import kill, reconcile_until
+from unit.simulation.site_steps import sites
 
 EXCLUDE = "kubectl ccf recovery exclude"
 
@@ -216,3 +220,102 @@ def test_recovery_on_a_hung_disk_is_never_silent_for_three_minutes():
     history = periodic()
     with_hung_disk(history)
     history.run(300)
+
+
+@pytest.mark.parametrize("seed", range(60, 73))
+def test_random_history_without_an_administrator_names_its_waits(seed):
+    _, error = unattended_search.play(seed)
+    assert error is None
+
+
+def awaiting_members() -> HangHistory:
+    history = network(Setup(operator_member=False, agents=False))
+    kill(history)
+    reconcile_until(history, lambda: history.requires_action(ActionKind.ACCEPT_SERVICE))
+    return history
+
+
+def _decryption_hangs() -> HangHistory:
+    history = awaiting_members()
+    history.accept()
+    history.submit_shares(reading=10**6)
+    return history
+
+
+def _snapshots_are_slow() -> HangHistory:
+    history = periodic()
+    history.snapshots_become_ready = False
+    set_recovery(history, snapshot_before=SnapshotBefore.model_validate({"deadline": "10m"}))
+    kill(history)
+    return history
+
+
+def _followers_hang():
+    _, standby = sites()
+    standby.paused_tasks = {Task.FOLLOW}
+    standby.fail_over("east")
+    return standby
+
+
+@pytest.mark.parametrize(
+    ("begin", "reason"),
+    [
+        pytest.param(_decryption_hangs, Reason.DECRYPTING, id="decryption"),
+        pytest.param(_snapshots_are_slow, Reason.TAKING_VOLUME_SNAPSHOTS, id="volume snapshots"),
+        pytest.param(_followers_hang, Reason.PROMOTING, id="takeover"),
+    ],
+)
+def test_wait_that_needs_no_action_gets_an_optional_step(begin, reason, wording):
+    history = begin()
+    run_for(history, 30)
+    assert not history.status.next_step
+    run_for(history, 200)
+    assert (history.status.reason, history.status.required_action) == (reason, None)
+    assert history.status.next_step == wording
+
+
+def test_advised_removal_of_the_snapshots_from_the_spec_ends_their_wait():
+    history = _snapshots_are_slow()
+    history.run(150)
+    assert '{"snapshotBefore":null}' in history.status.next_step
+    set_recovery(history, snapshot_before=None)
+    history.run(60)
+    assert commits(history)
+
+
+def test_exclusion_of_a_best_candidate_that_stops_responding_opens_the_service():
+    history = periodic()
+    cut_power(history)
+    history.run(30)
+    history.decide(Action.APPROVE)
+    best = history.status.attempt.candidates[0]
+    history.process(best.node).frozen = True
+    history.run(160)
+    assert history.status.reason == Reason.BEST_IS_SILENT
+    assert f"{EXCLUDE} bank {best.volume} " in history.status.next_step
+    follow_manifests(history)
+    approve_and_open(history)
+
+
+def test_slow_series_of_tries_says_how_many_remain(wording):
+    history = periodic()
+    history.cluster.sticks += [PodState.STAGING] * 6
+    cut_power(history)
+    history.run(80)
+    for pod in list(history.cluster.pods.values()):
+        history.delete_by_hand(pod.name)
+    history.run(80)
+    assert history.status.next_step == wording
+
+
+def test_repeated_attempts_name_the_last_failure_and_the_next_start(wording):
+    history = awaiting_members()
+    history.run(130)
+    advice = {}
+    for _ in range(35):
+        if history.requires_action(ActionKind.ACCEPT_SERVICE):
+            kill(history)
+        history.step(pause=1)
+        if history.status.next_step and history.status.required_action is None:
+            advice.setdefault(history.status.reason, history.status.next_step)
+    assert f"{advice[Reason.CANDIDATES]}\n{advice[Reason.BETWEEN_ATTEMPTS]}" == wording

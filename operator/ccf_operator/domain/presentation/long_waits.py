@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from ccf_operator.api.attempt_status import AttemptResult
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.reasons import Reason
 from ccf_operator.domain.context import ReadOnlyContext
@@ -18,6 +19,7 @@ from ccf_operator.domain.recovery.awaited_joiners import awaited_joiners, awaite
 from ccf_operator.domain.recovery.next_attempt import next_attempt_time
 from ccf_operator.domain.recovery.stalled_candidates import LONG_WAIT
 from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapshots
+from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model import labels
 
 _AWAITS_CANDIDATES = (Reason.FENCING, Reason.CANDIDATES, Reason.TRYING_AGAIN, Reason.BEST_IS_SILENT)
@@ -29,10 +31,10 @@ def add_long_wait(state: PhaseState, message: Message) -> Message:
     if state.reason is Reason.BETWEEN_ATTEMPTS:
         return message.with_advice(_advise_on_backoff(context))
     if state.reason in _AWAITS_CANDIDATES:
-        return add_slow_candidates(context, message)
-    if message.steps or not _has_waited_long(context):
-        return message
-    return message.with_advice(optional(*_steps_for(context, state.reason)))
+        message = add_slow_candidates(context, message)
+    elif not message.steps and _has_waited_long(context):
+        message = message.with_advice(optional(*_steps_for(context, state.reason)))
+    return message.with_advice(_advise_on_repetition(context))
 
 
 def _has_waited_long(context: ReadOnlyContext) -> bool:
@@ -81,6 +83,18 @@ def _advise_on_backoff(context: ReadOnlyContext) -> Message | None:
         "the last attempt before then."
     )
     return optional(Step(text))
+
+
+def _advise_on_repetition(context: ReadOnlyContext) -> Message | None:
+    """Explain a series of attempts that takes long, even though no single step does."""
+    status = context.status
+    if status.attempt is None or not status.history or status.history[0].result is not AttemptResult.SUPERSEDED:
+        return None
+    if context.now - (status.quorum.unseen_since or context.now) < LONG_WAIT:
+        return None
+    last = status.history[0]
+    repeats = f"This attempt continues automatically. It replaces attempt {last.number}, which ended as follows."
+    return optional(Step(join_sentences(repeats, last.message, "If that cause can recur, fix it.")))
 
 
 def _await_volume_snapshots(context: ReadOnlyContext) -> list[Step]:

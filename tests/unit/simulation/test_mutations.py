@@ -23,7 +23,7 @@ import pytest
 from ccf_operator.api.attempt_status import CandidateResult
 from ccf_operator.api.decision import Action
 from ccf_operator.api.durability import Durability
-from ccf_operator.api.node_status import Command, Ended, LedgerHistory, TerminationEvidence
+from ccf_operator.api.node_status import AbsenceCause, Command, Ended, LedgerHistory, TerminationEvidence
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.ccf.ledger import branches
@@ -38,15 +38,19 @@ from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership import joiner_planning
 from ccf_operator.domain.nodes import termination
 from ccf_operator.domain.nodes.active_writers import nodes_to_recheck
-from ccf_operator.domain.nodes.durability import is_synchronous, updated_durability, with_disk_evidence
+from ccf_operator.domain.nodes.durability import is_sync_stuck, is_synchronous, updated_durability, with_disk_evidence
 from ccf_operator.domain.nodes.new_records import new_node
 from ccf_operator.domain.nodes.signs_of_life import updated_alive_evidence
+from ccf_operator.domain.observation import SyncReport
 from ccf_operator.domain.quorum import quorum_loss as loss
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.quorum.service import ServiceView
+from ccf_operator.domain.quorum.stuck_quorum import updated_stuck_quorum
+from ccf_operator.domain.quorum.survivors import nodes_without_answer
 from ccf_operator.domain.quorum.traffic import is_missed, seems_hung
 from ccf_operator.domain.recovery import ranking, recovered_network, results, tokens
 from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss
+from ccf_operator.domain.recovery.fencing import nodes_to_fence
 from ccf_operator.domain.recovery.next_attempt import may_begin_attempt
 from ccf_operator.domain.recovery.results import Judgement
 from ccf_operator.domain.recovery.stalled_candidates import ExclusionRisk
@@ -127,6 +131,17 @@ class Mutation:
 
 def _losers_with_a_result(status, attempt, winner):
     return [status.node(it.node) for it in attempt.candidates if it.tx_id is not None and it.node != winner.node]
+
+
+def _hung_disk(name: str, **parameters: Any) -> UnitTest:
+    return UnitTest("simulation.test_hung_disks", name, parameters)
+
+
+def _ignores_nodes_with_stuck_syncs(context: Any, observed: ServiceView) -> Any:
+    answers = {
+        name: it for name, it in observed.answers.items() if not is_sync_stuck(context, context.status.node(name))
+    }
+    return updated_stuck_quorum(context, replace(observed, answers=answers))
 
 
 def _traffic(name: str, **parameters: Any) -> UnitTest:
@@ -2563,6 +2578,70 @@ MUTATIONS = (
         "domain.decisions.timed_fencing.recovery_obstacle",
         lambda _context: None,
         UnitTest("simulation.test_stuck_quorum", "test_nothing_is_fenced_while_the_api_server_refuses_new_pods"),
+    ),
+    Mutation(
+        38,
+        "the network is blamed despite an overdue sync",
+        "domain.quorum.absence.cause_of_lost_contact",
+        lambda *_: AbsenceCause.DISCONNECTED,
+        _hung_disk("test_overdue_sync_is_the_cause_of_an_absence", of_primary=False),
+    ),
+    Mutation(
+        38,
+        "a volume that may hang is reused",
+        "domain.rollout.revisions.may_have_hung_disk",
+        lambda _record: False,
+        _hung_disk(
+            "test_disk_of_a_node_that_the_primary_does_not_hear_is_suspected_and_not_reused",
+            version="7.0.19",
+            is_suspected=True,
+        ),
+    ),
+    Mutation(
+        40,
+        "a node with an overdue sync counts as responsive",
+        "domain.quorum.stuck_quorum.silent_or_stuck_nodes",
+        nodes_without_answer,
+        _hung_disk("test_service_recovers_after_one_crash_and_one_overdue_sync", of_primary=False),
+    ),
+    Mutation(
+        40,
+        "an unreachable sync container counts as an overdue sync",
+        "domain.nodes.durability.is_sync_stuck",
+        lambda context, record: context.observation.syncs.get(record.name, SyncReport(0)).is_overdue,
+        _hung_disk(
+            "test_sync_container_without_a_usable_report_permits_no_fencing", report=SyncReport(600, "No reply.")
+        ),
+    ),
+    Mutation(
+        40,
+        "a primary is ignored if its reporter has an overdue sync",
+        "domain.quorum.stuck_quorum.updated_stuck_quorum",
+        _ignores_nodes_with_stuck_syncs,
+        _hung_disk("test_primary_that_a_node_with_an_overdue_sync_reports_prevents_fencing"),
+    ),
+    Mutation(
+        40,
+        "a commit is ignored if its reporter has an overdue sync",
+        "domain.quorum.stuck_quorum.has_committed",
+        lambda *_: False,
+        _hung_disk("test_commit_that_a_node_with_an_overdue_sync_reports_restarts_the_wait"),
+    ),
+    Mutation(
+        40,
+        "a node with an overdue sync is stopped before the loss is proven",
+        "domain.recovery.fencing.nodes_to_fence",
+        lambda context, candidate, found: nodes_to_fence(
+            context, candidate, replace(found, proven=found.permits_fencing)
+        ),
+        _hung_disk("test_timed_fencing_continues_while_the_survivor_is_slow_to_exit"),
+    ),
+    Mutation(
+        43,
+        "an overdue sync alone removes a node's traffic",
+        "domain.quorum.traffic.seems_hung",
+        lambda context, _view, record, is_selected: is_sync_stuck(context, record),
+        _hung_disk("test_node_with_an_overdue_sync_that_takes_part_keeps_its_place_and_its_clients", of_primary=False),
     ),
     Mutation(
         43,

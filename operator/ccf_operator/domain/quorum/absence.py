@@ -43,17 +43,17 @@ def _cause(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) 
         return cause_of_silence(context, record) if is_confirmed else None
     if not follows_primary(observed, record):
         is_heard = replies_to_primary(observed, record)
-        return AbsenceCause.REJECTS_ENTRIES if is_heard else _cause_of_lost_contact(context, record)
+        return AbsenceCause.REJECTS_ENTRIES if is_heard else cause_of_lost_contact(context, record)
     # An election resets the acknowledgements, so a new primary's are recent even if it has never heard the node.
     is_still_unheard = record.absence is not None and ack is not None and ack.seqno == 0
     if is_lost(ack) or is_still_unheard:
-        return _cause_of_lost_contact(context, record)
+        return cause_of_lost_contact(context, record)
     pod = context.pod(record)
     # A rollout replaces a disrupted pod without a wait.
     return AbsenceCause.TERMINATING if pod is not None and pod.deleting and not pod.disruption else None
 
 
-def _cause_of_lost_contact(context: ReadOnlyContext, record: NodeRecord) -> AbsenceCause:
+def cause_of_lost_contact(context: ReadOnlyContext, record: NodeRecord) -> AbsenceCause:
     """Return the likely reason why a node responds to the operator but not to the primary."""
     return AbsenceCause.DISK_HUNG if is_sync_stuck(context, record) else AbsenceCause.DISCONNECTED
 

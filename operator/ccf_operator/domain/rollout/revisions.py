@@ -147,11 +147,11 @@ def volumes_to_set_aside(status: NetworkStatus, rollout_spec: Rollout) -> Iterat
             yield volume, f"The ledger of node {record.name} on this volume is corrupted."
         elif record.absence is not None and record.absence.cause is AbsenceCause.DISK_HUNG:
             yield volume, f"The writes of node {record.name} to this volume did not finish."
-        elif _may_have_hung_disk(record):
+        elif may_have_hung_disk(record):
             yield volume, f"The primary lost contact with node {record.name}, and this volume may be the cause."
 
 
-def _may_have_hung_disk(record: NodeRecord) -> bool:
+def may_have_hung_disk(record: NodeRecord) -> bool:
     """Return whether a node's absence can also be explained by a disk that hangs."""
     is_unheard = record.absence is not None and record.absence.cause is AbsenceCause.DISCONNECTED
     return is_unheard and may_respond_with_hung_disk(record)

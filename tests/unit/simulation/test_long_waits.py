@@ -14,6 +14,10 @@ from ccf_operator.api.node_status import PodState, StageProgress
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.spec import SnapshotBefore
+from ccf_operator.cli.cluster.network import Network
+from ccf_operator.cli.display.terminal import plain
+from ccf_operator.cli.views import recovery_plan
+from ccf_operator.cli.views.screen import screen
 from ccf_operator.contract.archive import Task
 from ccf_operator.domain.decide import decide
 from unit.simulation import unattended_search
@@ -87,6 +91,22 @@ def test_hung_stage_is_named_after_two_minutes_and_its_exclusion_opens_the_servi
     follow_manifests(history)
     assert f"ignores the excluded volume {volume}" in history.status.next_step
     approve_and_open(history, restarts=host)
+
+
+@pytest.mark.parametrize("view", ["status", "plan"])
+def test_plugin_shows_the_exclusion_of_the_stalled_volume_with_its_risk(view):
+    history = periodic()
+    volume, _ = with_hung_disk(history)
+    history.run(150)
+    shown = Network("bank", "default", history.cluster.network_uid, {}, history.status, {})
+    out = plain(1000)
+    with out.capture() as captured:
+        if view == "status":
+            out.print(screen(shown, {}, history.now))
+        else:
+            out.print(recovery_plan.render(shown, recovery_plan.plan(shown), history.now))
+    assert re.findall(rf"{EXCLUDE} bank (\S+)", captured.get()) == [volume]
+    assert "If the disk is only slow, you can lose committed transactions" in captured.get()
 
 
 def test_operator_wakes_within_seconds_of_the_two_minutes():

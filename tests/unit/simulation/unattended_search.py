@@ -1,4 +1,4 @@
-"""Runs random histories in which nobody acts for minutes, so that `silent_waits` can judge each wait.
+"""Runs random histories in which no administrator acts for minutes, so that `silent_waits` can judge each wait.
 
 The other searches repair their faults sooner than that. This one interrupts their histories at a random event.
 """

@@ -184,19 +184,21 @@ def _attempt_plan(network: Network, attempt: Attempt) -> RecoveryPlan:
             ),
         )
     if attempt.winner is not None:
+        report = _as_reported(status) if attempt.phase is AttemptPhase.JOINING else sentence(status.message)
         return RecoveryPlan(
             f"The operator selected volume {attempt.winner.volume}, recovered up to TxID "
-            f"{attempt.winner.tx_id}.\n{sentence(status.message) or 'Nodes are joining.'}",
+            f"{attempt.winner.tx_id}.\n{report or 'Nodes are joining.'}",
             _reasons(status, attempt),
             tuple(attempt.approved_loss),
             abort,
         )
-    pending = [candidate.volume for candidate in attempt.candidates if candidate.result is None]
-    exclusions = [
-        (_volume_command(network, "exclude", volume), f"Excludes {volume} from this attempt.") for volume in pending[:1]
-    ]
     if attempt.phase is AttemptPhase.AWAITING_APPROVAL:
         return _approval_plan(network, attempt, abort)
+    if status.next_step:  # The operator names the volume to exclude, if that helps, and says what it can lose.
+        return RecoveryPlan(_as_reported(status), _reasons(status, attempt), tuple(attempt.possible_loss), abort)
+    pending = [candidate.volume for candidate in attempt.candidates if candidate.result is None]
+    effect = "from this attempt, and can lose the transactions that only it holds."
+    exclusions = [(_volume_command(network, "exclude", it), f"Excludes {it} {effect}") for it in pending[:1]]
     done = sum(c.result is not None for c in attempt.candidates)
     return RecoveryPlan(
         f"Candidates with a result: {done} of {len(attempt.candidates)}. When enough of them have finished or timed "

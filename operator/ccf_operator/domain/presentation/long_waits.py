@@ -1,4 +1,4 @@
-"""Names a next step for each wait of a recovery that normally ends by itself, once it has taken long (rule 28).
+"""Names a next step for each wait of a recovery that normally ends automatically, once it is long (rule 28).
 
 The step says when the wait ends, if a timer ends it, and what an administrator can do before that.
 """

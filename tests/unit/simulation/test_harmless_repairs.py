@@ -1,4 +1,4 @@
-"""The replacement of a failed node gives up no useful voter, and wastes no vote of the members (rule 38)."""
+"""The replacement of a failed node costs no useful voter, and wastes no vote of the members (rule 38)."""
 
 from dataclasses import replace
 

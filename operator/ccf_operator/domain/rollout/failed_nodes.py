@@ -73,7 +73,7 @@ def must_leave_first(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 
 def may_stop_for_room(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Return whether a failed node may be given up before it has a replacement."""
+    """Return whether a failed node may be stopped before it has a replacement."""
     return _is_requested(context, record) or is_process_at_fault(context, record)
 
 

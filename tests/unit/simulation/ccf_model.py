@@ -199,8 +199,14 @@ class Process:
 
     def reaches(self, other: Process) -> bool:
         """Return whether the network delivers its messages to `other`."""
-        sends = not self.drops_outgoing and self.written_before_hang is None
-        return self is other or (sends and self.side == other.side and not other.drops_incoming)
+        return self is other or (self.written_before_hang is None and self._has_route_to(other))
+
+    def _has_route_to(self, other: Process) -> bool:
+        return self.side == other.side and not self.drops_outgoing and not other.drops_incoming
+
+    def can_call(self, other: Process) -> bool:
+        """Return whether it gets a response to an HTTP request, which waits for no ledger write."""
+        return self._has_route_to(other) and other._has_route_to(self)
 
     def is_connected_to(self, other: Process) -> bool:
         return self.reaches(other) and other.reaches(self)
@@ -432,10 +438,10 @@ class Ccf:
 
     def _ask_to_join(self, joiner: Process) -> None:
         target = self.processes.get(joiner.target or "")
-        if target is None or not target.runs or not target.is_connected_to(joiner) or not target.log:
+        if target is None or not target.runs or not joiner.can_call(target) or not target.log:
             return
         leader = self.leader(service_of(target.log))
-        if leader is None or not leader.is_connected_to(joiner):
+        if leader is None or not joiner.can_call(leader):
             return
         if joiner.certificate != f"PEM {service_of(leader.log)}":
             joiner.alive = False  # It cannot verify the certificate of its join target (CCF facts §7.1).

@@ -50,7 +50,9 @@ class HangHistory(ScrubbedHistory):
         zones = ("abc" * 3)[: setup.nodes + setup.spare_hosts]
         self.cluster = (CloudKubernetes if setup.cloud else ZonedKubernetes)(self.ccf, zones, labels.ZONE)
         self.cluster.settings = self.spec.pods
-        self.ccf.version = setup.version
+        if setup.version is not None:
+            self.ccf.version = setup.version
+            self.spec = self.spec.model_copy(update={"ccf_version": setup.version})
         self.setup = setup
         self.counts = Counter[str]()
         self.invariants = HangInvariants()

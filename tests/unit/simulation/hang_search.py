@@ -26,6 +26,8 @@ _THEMES = (
 )
 """A history draws its other faults from two of these, which makes it likely that related faults meet."""
 _CLOUD = ("replace host", "reclaim host", "zone failure", "capacity", "day", "delete surplus")
+_RELEASE = "7.0.24"
+"""A CCF release in which a node with a hung disk still responds."""
 
 
 @dataclass(frozen=True)
@@ -84,6 +86,18 @@ def _stalled_recovery(setup: Setup) -> tuple[Setup, list[tuple[str, ...]]]:
     return replace(setup, durability="Periodic"), plot
 
 
+def _disk_trouble(random: Random, setup: Setup) -> tuple[Setup, list[tuple[str, ...]]]:
+    """Return a setup and a plot in which a node responds although its disk hangs or is slow."""
+    disk, crashes = ("hang disk", "hang disk", "hang disk", "slow sync"), [("exit",)] * (setup.nodes // 2)
+    ending = ("end hangs", "exit", "write", "hang disk", "cut all off", "power")
+    stuck = [disk, ("write",), *crashes, ("run", "until attempt"), ending]
+    replacement = [disk, ("write",), ("run", "until joiner", "until removal", "watch closely"), ending]
+    with_another_hang = [disk, ("write",), tuple(HANGS), ("run",), ending]
+    in_a_recovery = [*crashes, ("exit",), ("until attempt", "until winner"), disk, ("run",), ending]
+    plot = random.choice([stuck, stuck, replacement, with_another_hang, in_a_recovery])
+    return replace(setup, version=_RELEASE), plot
+
+
 def script_of(seed: int) -> Script:
     random = Random(seed)
     setup = _random_setup(random)
@@ -93,6 +107,10 @@ def script_of(seed: int) -> Script:
         setup, plot = _slow_repair(random, setup)
     elif seed % 10 == 3:
         setup, plot = _stalled_recovery(setup)
+    elif seed % 5 == 2:
+        setup, plot = _disk_trouble(random, setup)
+    if seed % 2 == 0:
+        setup = replace(setup, version=_RELEASE)
     if random.random() < 0.25:
         plot += [("run",), *_random_plot(random, setup.nodes)]
     for _ in range(random.randrange(4)):

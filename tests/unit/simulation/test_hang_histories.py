@@ -56,7 +56,19 @@ def test_history_counts_no_failure_while_a_joiner_waits_for_a_host():
     assert history.counts["joiner recreated while it waits for a host"]
 
 
+def test_histories_reach_a_timed_fencing_while_every_running_node_responds():
+    events = event_sequence(("hang disk", 1, 0), ("exit", 0, 0))
+    history, error = play(Script(Setup(durability="Periodic", version="7.0.24"), events))
+    assert error is None
+    assert history.counts["timed fencing while a node with a hung disk responds"]
+
+
 _REGRESSIONS = {
+    "responding_winner_on_hung_disk": Script(
+        Setup(cloud=True, agents=False, version="7.0.24"),
+        event_sequence(("exit", 21, 4), ("exit", 13, 5), ("until attempt", 5, 6), ("hang disk", 22, 5)),
+        patience=2,
+    ),
     "cut_off_without_spare_host": Script(Setup(spare_hosts=0), event_sequence("cut off", ("run", 0, 7))),
     "loser_on_hung_disk": Script(Setup(spare_hosts=0), event_sequence("hang disk", "hang disk"), patience=2),
     "recovered_node_on_dead_host": Script(

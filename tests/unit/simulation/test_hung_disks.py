@@ -171,7 +171,7 @@ def test_primary_that_a_node_with_an_overdue_sync_reports_prevents_fencing():
 def test_commit_that_a_node_with_an_overdue_sync_reports_restarts_the_wait():
     history = network()
     hung = hang_one_disk_and_crash_one_node(history)
-    assert_nothing_stops(history, WAIT - 10)
+    assert_nothing_stops(history, WAIT + 5)  # The wait began only when the sync was overdue.
     hung.append(hung.log[-1])
     hung.commit = len(hung.log)
     assert_nothing_stops(history, WAIT - 10)

@@ -194,14 +194,41 @@ def test_node_with_an_overdue_sync_that_takes_part_keeps_its_place_and_its_clien
     history.cluster.pods[node.pod].sync_hangs_since = history.now
     assert_nothing_stops(history)
     assert history.status.node(node.pod).absence is None
+    assert condition(history, "Ready") == "True"
     assert has_clients(history, node)
 
 
-def test_single_node_with_a_hung_disk_is_reported_but_not_stopped():
+def test_single_node_with_a_hung_disk_is_not_ready_and_must_keep_running():
     history = network(nodes=1)
-    hang_one_disk(history, of_primary=True)
+    node = hang_one_disk(history, of_primary=True)
+    volume = history.status.node(node.pod).volume
+    for ready in ("True", "False"):
+        assert_nothing_stops(history, WAIT)
+        history.write()  # The node still commits, but only in memory.
+        assert condition(history, "Ready") == ready
+    assert f"describe pvc {volume}" in history.status.next_step
+    assert "recovery start" not in history.status.next_step
+    assert has_clients(history, node)
+    history.cluster.thaw_disk(volume)
+    history.reconcile()
+    assert condition(history, "Ready") == "True"
+
+
+@pytest.mark.parametrize("report", [None, SyncReport(0, "No reply.")], ids=["operator restart", "lost request"])
+def test_single_node_with_a_hung_disk_does_not_become_ready_without_a_report(report):
+    history = network(nodes=1)
+    node = hang_one_disk(history, of_primary=True)
+    run_for(history, 2 * WAIT)
+    report_sync(history, node, report)
+    history.reconcile()
+    assert condition(history, "Ready") == "False"
+
+
+def test_single_node_whose_responses_prove_its_writes_stays_ready_with_a_slow_sync():
+    history = network(nodes=1, version=OLD)
+    history.processes()[0].sync_hangs_since = history.now
     assert_nothing_stops(history)
-    assert "sync" in next(one.message for one in history.status.conditions if one.type == "Durable")
+    assert condition(history, "Ready") == "True"
 
 
 @with_either_role

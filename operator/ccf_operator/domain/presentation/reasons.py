@@ -229,8 +229,9 @@ MEANINGS: tuple[Meaning, ...] = (
         Reason.COMMITS_STALLED,
         (Phase.RUNNING,),
         Health.PERSON,
-        "The service has a primary, but its signed entries have not committed for a minute.",
-        "Check the disks of the backup nodes, and the network between the nodes.",
+        "The service has a primary, but its signed entries have not committed for a minute. In a one-node network, "
+        "its ledger has not reached the disk for that long.",
+        "Check the disks of the nodes, and the network between the nodes.",
         runbook=Runbook.CLIENTS_FAILING,
     ),
     Meaning(

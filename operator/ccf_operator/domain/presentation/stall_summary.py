@@ -12,7 +12,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.phase.facts import Facts
 from ccf_operator.domain.presentation.message import ConditionState, Message, Step, commands_for, for_person, optional
 from ccf_operator.domain.presentation.silent_nodes_advice import start_recovery
-from ccf_operator.domain.quorum.stalls import reported_stall
+from ccf_operator.domain.quorum.stalls import reported_stall, sole_voter
 from ccf_operator.domain.recovery.next_attempt import survivors_to_keep
 from ccf_operator.model import names
 
@@ -24,6 +24,12 @@ _HARD_MARGIN = 10
 def summarize_stall(status: NetworkStatus) -> ConditionState | None:
     """Return the Ready condition of a stalled service, or None if there is no stall to report."""
     reason = reported_stall(status) if status.phase in (Phase.RUNNING, Phase.DEGRADED) else None
+    if reason is Reason.COMMITS_STALLED and (alone := sole_voter(status)) is not None:
+        problem = (
+            f"The ledger of node {alone.name} has not reached its disk for at least a minute. No other node has its "
+            "new transactions, and it refuses requests when its write queue is full."
+        )
+        return ConditionState(False, reason.value, problem)
     if reason is Reason.COMMITS_STALLED and (commits := status.commit_stall) is not None:
         problem = (
             f"No transaction after seqno {commits.seqno} has committed for at least a minute, because too few nodes "
@@ -58,6 +64,9 @@ def _commit_steps(facts: Facts) -> list[Step]:
     if facts.has_copying_voter:
         steps.append(Step("A new node is copying the ledger. Wait while its log shows progress."))
     kubectl = commands_for(context).kubectl
+    if (alone := sole_voter(facts.status)) is not None:
+        repair = "Do not stop the node, because that can lose committed transactions. Repair its storage:"
+        return [Step(repair, kubectl("describe", "pvc", alone.volume))]
     logs = (kubectl("logs", record.name, "-c", "ccf", "--tail=50") for record in context.status.current_nodes())
     check = (
         f"Check the backup nodes' disks, and that large packets pass between the nodes on port {names.NODE_PORT}. "

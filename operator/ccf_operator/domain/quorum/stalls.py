@@ -9,12 +9,14 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import TypeVar
 
+from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.stall_status import CommitStall, ConnectionStall, Stall
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeState, Sessions
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.nodes.durability import is_sync_stuck, may_respond_with_hung_disk
 from ccf_operator.domain.quorum.service import MARK_INTERVAL, ServiceView
 from ccf_operator.model.txid import TxID
 
@@ -52,12 +54,28 @@ def full_interfaces(nodes: Sequence[Mapping[str, Sessions]]) -> list[str]:
     return sorted(name for name in names if all(name in node and node[name].is_full for node in nodes))
 
 
+def sole_voter(status: NetworkStatus) -> NodeRecord | None:
+    """Return the node that commits without any other node, if there is one. It does not wait for its own disk."""
+    known = status.configuration
+    if known is None or known.pending or len(known.nodes) != 1:
+        return None
+    return status.by_node_id(known.nodes[0])
+
+
 def updated_commit_stall(context: ReadOnlyContext, observed: ServiceView) -> CommitStall | None:
-    """Return the record of signed entries that wait at an unchanged commit point, or None if there are none."""
+    """Return the record of signed entries that wait at an unchanged commit point, or None if there are none.
+
+    A sole voter keeps committing in memory while its disk hangs, until its queue is full. That is a stall too.
+    """
     stall, mark = context.status.commit_stall, context.status.high_water_mark
     leader, commit = observed.leader, observed.commit()
     if not _is_open(context.status) or mark is None:
         return None
+    if (alone := sole_voter(context.status)) is not None and may_respond_with_hung_disk(alone):
+        if is_sync_stuck(context, alone):
+            return _seen_again(stall or CommitStall(since=context.now, seqno=mark.tx_id.seqno), context.now)
+        if stall is not None and _is_sync_report_awaited(context, alone):
+            return stall
     if leader is None or leader.state is None or leader.commit is None or commit is None:
         return stall
     if not awaits_commit(leader.state, commit) or commit > mark.tx_id:
@@ -67,6 +85,14 @@ def updated_commit_stall(context: ReadOnlyContext, observed: ServiceView) -> Com
     if abs(context.now - mark.seen_at) < MARK_INTERVAL:
         return None  # A busy service often has a signature in flight. Recording it would cost status writes.
     return CommitStall(since=context.now, seqno=mark.tx_id.seqno)
+
+
+def _is_sync_report_awaited(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a running `sync` container has not been read yet, or has only just missed a request."""
+    pod, report = context.pod(record), context.observation.syncs.get(record.name)
+    if pod is None or pod.syncer is None or not pod.syncer.running:
+        return False
+    return report is None or (report.problem is not None and not report.is_overdue)
 
 
 def updated_connection_stall(context: ReadOnlyContext, observed: ServiceView) -> ConnectionStall | None:

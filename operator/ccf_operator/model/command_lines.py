@@ -17,6 +17,8 @@ from ccf_operator.model import labels
 KEPT_BY_FLUX = "--field-manager=ccf-admin"
 """Flux removes the fields of every manager whose name starts with `kubectl`, even those that Git does not set."""
 
+STOPPED_NODE_FLAG = "--stopped-node"
+
 _PLACEHOLDER = re.compile(r"\{\w+\}")
 _UNDECODED_BYTE = re.compile("[\udc80-\udcff]")
 _SPECIAL_IN_DOUBLE_QUOTES = re.compile(r'["“”„$`%!\n]|\\\\|\\$')
@@ -52,7 +54,7 @@ def plugin_command(*words: str) -> str:
 
 def stopped_node_flags(nodes: Iterable[str]) -> list[str]:
     """Return the arguments of `recovery abort` that name these nodes as stopped."""
-    return [word for node in nodes for word in ("--stopped-node", node)]
+    return [word for node in nodes for word in (STOPPED_NODE_FLAG, node)]
 
 
 def _echo(value: object) -> str:

@@ -83,6 +83,7 @@ def test_evidence_is_in_the_status_and_the_plan_from_its_first_reconcile():
     evidence = describe_signs_of_life(history.status)
     assert all(name in evidence for name in names)
     assert evidence in history.status.message
+    assert history.status.next_step.count("recovery abort bank --stopped-node") == 1
     assert evidence in shown.now
     for name in names:
         record = history.status.node(name)

@@ -68,7 +68,7 @@ def describe_phase(state: PhaseState) -> Message:
     if state.reason is not Reason.STATUS_OUTDATED:
         message = image_summary.add_fallback(context.status, image_summary.add_image_refusal(context, message))
         message = message.with_details(*describe_fallbacks(context.status))
-    return add_deletion_advice(add_signs_of_life(context, message), state.facts.deletion)
+    return add_deletion_advice(message, state.facts.deletion)
 
 
 def with_obstacles(state: PhaseState, message: Message) -> Message:
@@ -89,6 +89,7 @@ def with_obstacles(state: PhaseState, message: Message) -> Message:
     message = message.with_details(active_site_summary.describe_lost_bucket(context))
     message = add_stall(state.facts, message)
     message = add_crashes(context, message)
+    message = add_signs_of_life(context, message)
     message = restore_summary.add_unrestored_backups(context, message)
     return takeover_summary.add_unclaimed_archive(context, message)
 

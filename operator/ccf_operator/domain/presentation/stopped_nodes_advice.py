@@ -10,17 +10,22 @@ from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions.preconditions import why_not_name_nodes
 from ccf_operator.domain.nodes.signs_of_life import describe_signs_of_life, nodes_seen_alive
-from ccf_operator.domain.presentation.message import Message, Step, commands_for, listed
+from ccf_operator.domain.presentation.message import Message, Step, commands_for, listed, optional
 from ccf_operator.domain.recovery.tokens import stopped_nodes_token
-from ccf_operator.model.command_lines import stopped_node_flags
+from ccf_operator.model.command_lines import STOPPED_NODE_FLAG, stopped_node_flags
 
 
 def add_signs_of_life(context: ReadOnlyContext, message: Message) -> Message:
-    """Add the nodes that were seen alive to any message. An outdated status gets the steps too, before an adoption."""
-    message = message.with_details(describe_signs_of_life(context.status))
-    if context.status.outdated is None:
+    """Add the nodes that were seen alive to any message, and the steps if they block an adoption or a candidate."""
+    status = context.status
+    message = message.with_details(describe_signs_of_life(status))
+    if any(STOPPED_NODE_FLAG in (step.command or "") for step in message.steps):
         return message
-    return message.preceded_by(*stop_and_confirm(context, nodes_seen_alive(context.status)))
+    steps = stop_and_confirm(context, nodes_seen_alive(status))
+    if status.outdated is not None:
+        return message.preceded_by(*steps)
+    is_choosing = status.attempt is not None and status.attempt.winner is None
+    return message.followed_by(optional(*steps)) if is_choosing else message
 
 
 def stop_and_confirm(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> list[Step]:

@@ -17,6 +17,7 @@ from unit.simulation.hang_history import POLL, HangHistory
 from unit.simulation.hang_invariants import commits, participants
 from unit.simulation.kubernetes_model import Violation
 from unit.simulation.power_events import UNSYNCED
+from unit.simulation.signs_of_life import stop_and_name_as_advised
 
 _PAUSES = (*[POLL] * 8, 120, POLL, 300, POLL, 600, POLL, 3600, *[POLL] * 8)
 """The pauses while nothing changes. A network has settled after the last, because every deadline has then passed."""
@@ -243,6 +244,7 @@ _STEPS = {
     "reconnects the operator": _reconnect_operator,
     "requests a replacement": _request_replacement,
     "reconnects nodes": _reconnect_nodes,
+    "stops and names nodes": lambda history, advice: stop_and_name_as_advised(history),
     "checks hosts": _check_hosts,
     "deletes pods": _delete_pods,
     "adds hosts": _add_hosts,

@@ -49,6 +49,15 @@ def _isolate_host(history, pod):
     _cut_off(history, pod)
 
 
+def _declare_majority_lost(history, pick, how):
+    """A majority is cut off, and its hosts are tainted or deleted. Its nodes still reach each other."""
+    pods = [pod for pod in history.processes() if pod.process.runs]
+    for pod in (pods * 2)[pick % max(len(pods), 1) :][: history.spec.nodes // 2 + 1]:
+        pod.process.side = -1
+        history.cluster.disconnect_host(pod.machine)
+        history.cluster.declare_host_lost(pod.machine, deleted=how % 4 == 1, lingers=False)
+
+
 def _cut_all_off(history, pick, how):
     for pod in history.processes():
         _cut_off(history, pod)
@@ -178,6 +187,7 @@ _HANDLERS = {
     "flap": _flap,
     "hang newest": _hang_newest,
     "cut all off": _cut_all_off,
+    "declare majority lost": _declare_majority_lost,
 }
 _NO_FAULTS = frozenset({*_HARMLESS, "write", "pass", "passes", "trust", "accept", "conflicts"})
 

@@ -71,6 +71,7 @@ class HangInvariants(Invariants):
             self._proposed_in.setdefault(proposal.proposal_id, history.generation)
 
     def check_written(self, history) -> None:
+        self._record_nodes_declared_lost(history)
         self._record_removals(history)
         if self._begins_timed_fencing(history):
             self._committing_service_is_not_fenced(history)

@@ -98,6 +98,16 @@ def _disk_trouble(random: Random, setup: Setup) -> tuple[Setup, list[tuple[str, 
     return replace(setup, version=_RELEASE), plot
 
 
+def _interrupted_recovery(random: Random, nodes: int) -> list[tuple[str, ...]]:
+    """Return a plot in which a recovery is aborted at any moment. The quorum loss is real, or wrongly declared."""
+    moment, abort = ("pass", "passes", "run briefly", "until winner"), ("abort", "abort and resume", "abort and resume")
+    if random.random() < 0.4:
+        start = [*[("exit",)] * (nodes // 2 + 1), ("until attempt",)]
+    else:
+        start = [("declare majority lost",), ("until attempt",), ("pass", "passes"), ("nodes answer briefly",)]
+    return [("write",), *start, moment, abort, moment, (*abort, "resume", "nodes answer briefly"), ("run",)]
+
+
 def script_of(seed: int) -> Script:
     random = Random(seed)
     setup = _random_setup(random)
@@ -111,6 +121,8 @@ def script_of(seed: int) -> Script:
         setup, plot = _disk_trouble(random, setup)
     if seed % 2 == 0:
         setup = replace(setup, version=_RELEASE)
+    if seed % 10 == 1:
+        plot = _interrupted_recovery(random, setup.nodes)
     if random.random() < 0.25:
         plot += [("run",), *_random_plot(random, setup.nodes)]
     for _ in range(random.randrange(4)):

@@ -655,7 +655,7 @@ class Kubernetes:
             return
         if claim.is_read_only:
             error = "OSError: [Errno 30] Read-only file system"
-            pod.stage_code, pod.stage_message = 1, json.dumps({"version": 1, "outcome": "Failed", "error": error})
+            pod.stage_code, pod.stage_message = 9, json.dumps({"version": 1, "outcome": "DiskError", "error": error})
             return
         if claim.full:
             pod.stage_code, pod.stage_message = (

@@ -46,7 +46,7 @@ from ccf_operator.domain.governance.snapshots import (
 )
 from ccf_operator.domain.membership.reconfiguration import Membership, NodeChange, next_change, next_replacement
 from ccf_operator.domain.membership.scaling import MembershipChanges, current_membership
-from ccf_operator.domain.membership.trust_objections import TrustObjection, trust_objection, trust_objections
+from ccf_operator.domain.membership.trust_objections import trust_objection, trust_objections
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery.awaited_steps import AwaitedStep, awaited_step
@@ -66,7 +66,6 @@ OPERATOR_ACTIONS = frozenset(
 )
 """All the actions that the operator ever proposes."""
 _NODE_ACTIONS = frozenset({ActionName.TRANSITION_NODE_TO_TRUSTED, ActionName.REMOVE_NODE})
-_LASTING_OBJECTIONS = frozenset({TrustObjection.ENDED, TrustObjection.STOPPING, TrustObjection.TARGET_GONE})
 
 MAX_VALID_FROM_AGE = timedelta(days=30)
 """The maximum age of `valid_from` in an acceptable proposal. An older start would make the certificate expire early."""
@@ -150,14 +149,24 @@ def updated_operator_member(context: ReadOnlyContext) -> OperatorMemberStatus | 
     if before is None:
         return OperatorMemberStatus(member_id=observed.member_id, usable=usable)
     unchanged = standing.reason is MemberReason.NOT_ASKED and before.member_id == observed.member_id
-    is_unread = context.observation.open_proposals is None
+    is_unread = unchanged or (usable and context.observation.open_proposals is None)
     return OperatorMemberStatus(
         member_id=observed.member_id,
         usable=before.usable if unchanged else usable,
-        proposal=before.proposal if unchanged or (usable and is_unread) else None,
+        proposal=before.proposal if is_unread and are_nodes_and_spec_unchanged(context) else None,
         last_signed=before.last_signed,
         snapshot=before.snapshot,
     )
+
+
+def are_nodes_and_spec_unchanged(context: ReadOnlyContext) -> bool:
+    """Return whether nothing has happened in this reconcile that could make a vote on an unread proposal harmful."""
+    stored = context.observation.status
+    return stored.observed_generation == context.generation and _node_states(stored) == _node_states(context.status)
+
+
+def _node_states(status: NetworkStatus) -> dict[str, tuple[bool, bool]]:
+    return {it.node_id: (it.stop is None, it.absence is None) for it in status.live_nodes() if it.node_id is not None}
 
 
 def _awaited(
@@ -318,26 +327,39 @@ def _node_change(context: ReadOnlyContext, observed: ServiceView, asked: Members
         return None
     due: tuple[Action, ...]
     if (rows := leader.node_table) is None:
-        due, still_valid = (), _unverifiable_changes(context)
+        due, still_valid = (), possibly_valid_changes(context, membership, asked)
     else:
         step = _next_step(context.spec, membership, _trustable_joiners(context, asked), asked)
         due = _actions(rows, step, context.now)
-        still_valid = _actions(rows, _change_if_all_responsive(context.spec, membership, asked), context.now)
+        eventual = _change_if_all_responsive(context.spec, membership, asked, asked.waiting)
+        still_valid = _actions(rows, eventual, context.now)
     if not due and not still_valid:
         due, still_valid = _maintenance(context, observed.primary, asked)
     after = last_snapshot(context.status) if due == still_valid else ()
     return _WantedProposal(observed.primary, observed.key, due, still_valid, after)
 
 
-def _unverifiable_changes(context: ReadOnlyContext) -> tuple[Action, ...]:
-    """Return the operator member's proposed node changes that only the node table could show to be outdated."""
+def possibly_valid_changes(context: ReadOnlyContext, now: Membership, asked: MembershipChanges) -> tuple[Action, ...]:
+    """Return the operator member's proposed node changes that only the node table could show to be outdated.
+
+    Each proposal is judged as if its own joiners still waited. The configuration shows which nodes are trusted.
+    """
     own, found = context.observation.operator_member, list[Action]()
     for proposal in context.observation.open_proposals or ():
-        is_own = own is not None and proposal.proposer_id == own.member_id
-        objections = {objection for _, objection in trust_objections(context.status, proposal.actions)}
-        if is_own and objections.isdisjoint(_LASTING_OBJECTIONS):
+        if own is None or proposal.proposer_id != own.member_id:
+            continue
+        trusts = _nodes_in(proposal, ActionName.TRANSITION_NODE_TO_TRUSTED)
+        joiners = [record for record in asked.may_be_waiting if record.node_id in trusts]
+        change = _change_if_all_responsive(context.spec, now, asked, joiners)
+        removed_voters = _nodes_in(proposal, ActionName.REMOVE_NODE) & now.trusted
+        if trusts.issubset(change.trust) and removed_voters.issubset(change.remove):
             found += (action for action in proposal.actions if action.get("name") in _NODE_ACTIONS)
     return tuple(found)
+
+
+def _nodes_in(proposal: ProposalState, name: ActionName) -> set[str]:
+    arguments = (action.get("args") for action in proposal.actions if action.get("name") == name)
+    return {str(args.get("node_id")) for args in arguments if isinstance(args, dict)}
 
 
 def _is_stable(status: NetworkStatus, observed: ServiceView) -> bool:
@@ -369,10 +391,12 @@ def _maintenance(
     return tuple(remove_node(node) for node in asked.abandoned), ()
 
 
-def _change_if_all_responsive(spec: CCFNetworkSpec, now: Membership, asked: MembershipChanges) -> NodeChange:
+def _change_if_all_responsive(
+    spec: CCFNetworkSpec, now: Membership, asked: MembershipChanges, joiners: Sequence[NodeRecord]
+) -> NodeChange:
     """Return the change to make if every node that is not proven terminated responded and was caught up."""
     all_responsive = replace(now, following=now.trusted - now.ended, behind=frozenset())
-    waiting = [record.node_id for record in asked.waiting if record.node_id is not None]
+    waiting = [record.node_id for record in joiners if record.node_id is not None]
     return _next_step(spec, all_responsive, waiting, asked)
 
 

@@ -624,6 +624,7 @@ def test_failed_governance_query_keeps_the_status_of_the_same_member() -> None:
     known = first.status.operator_member.proposal
     assert known is not None
     assert known.ballots == 1
+    first.status.observed_generation = first.generation
     second = context_with([], without_minority(), GovernanceState(problem="no answer"), before=first.status)
     assert second.status.operator_member == first.status.operator_member
     another = replace(KEY, member_id="ff" * 32)

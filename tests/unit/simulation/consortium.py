@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.ccf.governance.state import GovernanceState, MemberState, ProposalState
+from ccf_operator.ccf.unusable_answer import UnusableAnswer
 from unit.simulation.ccf_model import Process, service_of, status_of
 
 MEMBER, ALICE = "0e" * 32, "a1" * 32
@@ -41,7 +42,8 @@ class Consortium:
         if self.has_operator_member:
             members += (MemberState(MEMBER, "Active" if self.acknowledged else "Accepted", "PEM", recovers=False),)
         if not self.lists_proposals:
-            return GovernanceState(members=members, problem="timed out")
+            failure = UnusableAnswer.of("GET /gov/members/proposals", None, "timed out")
+            return GovernanceState(members=members, problem=str(failure), unusable=(failure,))
         key = service_of(process.log)
         return GovernanceState(
             members=members,

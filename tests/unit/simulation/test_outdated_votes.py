@@ -4,6 +4,7 @@ import pytest
 
 from ccf_operator.api.required_action import ActionKind
 from unit.simulation.hang_history import Setup, network
+from unit.simulation.history import History
 from unit.simulation.running_service import backups
 
 with_either_unread = pytest.mark.parametrize("unread", ["node table", "proposals"])
@@ -74,3 +75,17 @@ def test_vote_is_requested_again_once_the_proposals_show_that_it_is_still_valid(
     history.run(30)
     assert history.requires_action(ActionKind.VOTE_ON_PROPOSAL)
     assert history.consortium.open == proposals
+
+
+def test_members_are_asked_to_propose_while_the_operator_member_cannot_read_the_proposals():
+    history = network(Setup(agents=False))
+    history.consortium.lists_proposals = False
+    history.kill(backups(history)[0].pod)
+    history.run(30)
+    assert not history.requires_action(ActionKind.TRUST_OR_REMOVE_NODES)
+    history.run(90)
+    assert history.requires_action(ActionKind.TRUST_OR_REMOVE_NODES)
+    assert "GET /gov/members/proposals" in history.status.message
+    History.trust_and_remove(history)  # The members make the proposal themselves.
+    history.run(30)
+    assert history.status.ready_nodes == "3/3"

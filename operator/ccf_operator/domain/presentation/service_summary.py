@@ -14,6 +14,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.abandoned_rows import rows_for_members
 from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.membership.trust_objections import trust_objection
+from ccf_operator.domain.nodes.unexpected_answers import overdue_answers
 from ccf_operator.domain.nodes.unreported import describe_excluded, excluded_from_service
 from ccf_operator.domain.obstacles.tracking import obstacles_of
 from ccf_operator.domain.presentation.failed_nodes_advice import (
@@ -193,7 +194,10 @@ def _ask_members(context: ReadOnlyContext, membership: MembershipChanges) -> Mes
     """Ask the members to trust or remove nodes. If the operator member proposes that, ask only for missing votes."""
     own, commands = context.status.operator_member, commands_for(context)
     if own is not None and own.usable:
-        return _ask_for_votes(commands, own.proposal) if own.proposal is not None else None
+        if own.proposal is not None:
+            return _ask_for_votes(commands, own.proposal)
+        if not _are_proposals_unreadable(context):
+            return None
     actions = [
         *(f"transition_node_to_trusted {r.node_id} ({r.name})" for r in membership.trust),
         *(f"remove_node {node} ({context.status.node_title(node)})" for node in membership.remove),
@@ -209,6 +213,12 @@ def _ask_members(context: ReadOnlyContext, membership: MembershipChanges) -> Mes
         targets=[*(record.name for record in membership.trust), *map(context.status.node_title, membership.remove)],
         command=trust,
     )
+
+
+def _are_proposals_unreadable(context: ReadOnlyContext) -> bool:
+    """Return whether the governance state has been unreadable for long. The operator member then proposes nothing."""
+    endpoints = (answer.endpoint for answer in overdue_answers(context.status, context.now))
+    return context.observation.open_proposals is None and any(it.startswith("GET /gov/") for it in endpoints)
 
 
 def _list_actions(text: str, actions: Sequence[str]) -> Step:

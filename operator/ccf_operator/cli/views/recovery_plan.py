@@ -66,9 +66,10 @@ def plan(network: Network) -> RecoveryPlan:
     alive = nodes_seen_alive(network.status)
     if not alive:
         return found
+    evidence = describe_signs_of_life(network.status)
     return replace(
         found,
-        now=f"{found.now}\n{describe_signs_of_life(network.status)}",
+        now=found.now if evidence in found.now else f"{found.now}\n{evidence}",
         why=(*(f"{record.name}: {record.alive_evidence}" for record in alive), *found.why),
         choices=(*found.choices, *_confirmation(network, [record.name for record in alive])),
     )

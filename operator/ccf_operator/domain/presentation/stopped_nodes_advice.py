@@ -36,9 +36,9 @@ def stop_and_confirm(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> l
     machines = sorted({record.machine.name for record in nodes if record.machine is not None})
     where = f" on {listed('Kubernetes node', machines)}" if machines else ""
     stop = Step(
-        f"To continue without {listed('node', names)}, stop each CCF process{where}, or power off its host. Then "
-        "confirm that. If a node that you name still runs, a recovery can fork the service. If the command aborts an "
-        "attempt, resume recovery afterwards. To confirm, run:",
+        f"To continue without {listed('node', names)}, stop each CCF process{where}, or power off its host. Wait a "
+        "minute, and then confirm that it has stopped. If a node that you name still runs, a recovery can fork the "
+        "service. If recovery is paused afterwards, resume it. To confirm, run:",
         commands_for(context).plugin("recovery abort", *stopped_node_flags(names)),
     )
     # Plugins hide `Step.without_plugin`, but a released plugin does not have the flag and must show the manifest.
@@ -48,7 +48,6 @@ def stop_and_confirm(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> l
 def advise_on_returned_nodes(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> Message:
     """Advise on an attempt whose proof of quorum loss these nodes have contradicted."""
     names = [record.name for record in nodes]
-    keep = Step("To keep the old service, remove the taint and let the kubelet register again.")
     required = RequiredAction(
         actor=Actor.PERSON,
         kind=ActionKind.DECIDE,
@@ -56,7 +55,18 @@ def advise_on_returned_nodes(context: ReadOnlyContext, nodes: Sequence[NodeRecor
         targets=names,
         command=_manifest(context, names),
     )
-    return Message(steps=(keep, *stop_and_confirm(context, nodes)), required=required)
+    return Message(steps=(_advise_on_old_service(context, nodes), *stop_and_confirm(context, nodes)), required=required)
+
+
+def _advise_on_old_service(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> Step:
+    """Say how to keep the old service, unless that step would stop its nodes."""
+    deleted = [record.name for record in nodes if (pod := context.pod(record)) is None or pod.deleting]
+    if not deleted:
+        return Step("To keep the old service, remove the taint and let the kubelet register again.")
+    return Step(
+        f"The old service may still serve clients, but removing the taint does not keep {listed('node', deleted)}. "
+        "A kubelet that reconnects stops each node whose pod was deleted."
+    )
 
 
 def _manifest(context: ReadOnlyContext, names: Sequence[str]) -> str:

@@ -20,6 +20,7 @@ from ccf_operator.cli.views import recovery_plan
 from ccf_operator.cli.views.screen import screen
 from ccf_operator.contract.archive import Task
 from ccf_operator.domain.decide import decide
+from ccf_operator.model.labels import VOLUME_ANNOTATION
 from unit.simulation import unattended_search
 from unit.simulation.hang_history import HangHistory, Setup, network
 from unit.simulation.hang_invariants import commits
@@ -212,6 +213,35 @@ def test_advice_warns_that_trusted_disks_need_no_approval():
     with_hung_disk(history)
     history.run(150)
     assert "that loss needs no approval" in history.status.next_step
+    follow_manifests(history)
+    assert history.status.attempt.winner is not None
+
+
+def test_advice_warns_that_trusted_disks_can_end_the_wait_for_an_approval():
+    history = periodic()
+    set_recovery(history, trust_machine_disks=True)
+    late = history.cluster.pods[backups(history)[1].pod].machine
+    with_hung_disk(history)
+    history.cluster.power_off(late)
+    history.run(30)
+    history.pass_time(600)
+    history.run(150)
+    advice = history.status.next_step
+    follow_manifests(history)
+    history.cluster.power_on(late)
+    history.run(90)
+    assert history.status.attempt.winner is not None
+    assert history.status.attempt.approval is None
+    assert "can let it continue without your decision" in advice
+
+
+def test_advice_warns_that_the_volume_of_a_later_release_can_hold_a_later_service():
+    history = network(Setup(operator_member=False))
+    volume, _ = with_hung_disk(history)
+    history.cluster.claims[volume].annotations[VOLUME_ANNOTATION] = json.dumps({"version": 2})
+    history.run(150)
+    assert "hold every committed transaction" not in history.status.next_step
+    assert "can hold a later service" in history.status.next_step
     follow_manifests(history)
     assert history.status.attempt.winner is not None
 

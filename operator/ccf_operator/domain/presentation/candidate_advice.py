@@ -102,10 +102,17 @@ def _describe_exclusion(context: ReadOnlyContext, excluded: Sequence[Candidate])
     match judge_exclusion(context, excluded):
         case ExclusionRisk.NONE:
             yield "The other volumes hold every committed transaction."
+        case ExclusionRisk.LATER_SERVICE:
+            yield (
+                "A volume that a later release wrote can hold a later service. If you exclude it, you can lose all "
+                "transactions of that service, and that loss needs no approval."
+            )
         case ExclusionRisk.UNASKED:
             yield f"{loss} Because spec.recovery.trustMachineDisks is set, that loss needs no approval."
         case ExclusionRisk.NEEDS_APPROVAL:
             yield f"{loss} The operator shows the possible loss and waits for your decision before it continues."
+            if context.spec.recovery.trust_machine_disks:
+                yield "If it reads another volume, trustMachineDisks can let it continue without your decision."
             if context.spec.recovery.standing_approval is not None:
                 yield "The standing approval does not apply after an exclusion."
     records = (_node_of(context, candidate) for candidate in excluded)

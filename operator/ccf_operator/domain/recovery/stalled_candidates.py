@@ -13,6 +13,7 @@ from enum import Enum, auto
 from ccf_operator.api.attempt_status import Candidate, CandidateResult
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.reasons import Reason
+from ccf_operator.domain.cluster.newer_formats import newer_formats
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.pod_progress import state_deadline
 from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss
@@ -43,6 +44,8 @@ class ExclusionRisk(Enum):
     NEEDS_APPROVAL = auto()
     UNASKED = auto()
     """Transactions may be missing, but `trustMachineDisks` lets the recovery continue without an approval."""
+    LATER_SERVICE = auto()
+    """A later release of the operator wrote one of the volumes, so the other ledgers prove nothing about it."""
 
 
 def stalled_candidates(context: ReadOnlyContext) -> list[Stall]:
@@ -97,6 +100,8 @@ def judge_exclusion(context: ReadOnlyContext, excluded: Sequence[Candidate]) -> 
     """Return what the recovery risks without these candidates."""
     attempt, recovery = context.attempt.model_copy(deep=True), context.spec.recovery
     volumes = {candidate.volume for candidate in excluded}
+    if volumes & newer_formats(context).keys():
+        return ExclusionRisk.LATER_SERVICE
     for candidate in attempt.candidates:
         if candidate.volume in volumes:
             candidate.result = CandidateResult.EXCLUDED

@@ -71,6 +71,9 @@ def decide(observation: Observation) -> Plan:
         records.update_node_and_claim_records(draft)
         # The nodes have just reported their versions. A new node needs them to get the right image.
         records.update_image_records(draft)
+    else:
+        # An adoption must not overlook a node that has outlived a taint.
+        records.record_signs_of_life(draft)
 
     # Obstacles are also reported for a deleted network and for an outdated status.
     deletion = find_deletion(draft)

@@ -284,6 +284,8 @@ class Kubernetes:
         self.config_maps: set[str] = set()
         self.deleted_config_maps: set[str] = set()
         """ConfigMaps that were deleted, but not by the operator."""
+        self.answer_to_stage: list[str] = []
+        """The nodes that the `stage` container of a candidate reaches, even if the operator cannot."""
         self.oom_container: str | None = None
         """Which container of the next candidates needs more memory than it gets: `stage` or `ccf`."""
         self.snapshot: int | None = None
@@ -652,6 +654,10 @@ class Kubernetes:
             raise Violation(f"{pod.name} is to write generation {generation} of {pod.volume}, which is taken")
         if self.forgetful and max(claim.claimed, default=-1) > generation:
             self._refuse(pod, claim, generation)
+            return
+        if pod.record.command is Command.RECOVER and self.answer_to_stage:
+            report = {"version": 1, "outcome": "Written", "alive": self.answer_to_stage}
+            pod.stage_code, pod.stage_message = 7, json.dumps(report)
             return
         if claim.is_read_only:
             error = "OSError: [Errno 30] Read-only file system"

@@ -689,6 +689,23 @@ MUTATIONS = (
     ),
     Mutation(
         2,
+        "an abort discards what `stage` has just found",
+        "domain.steps.node_records.record_active_writers",
+        lambda _draft, _record: None,
+        UnitTest(
+            "simulation.test_writers_found_by_stage",
+            "test_abort_in_the_reconcile_of_the_report_offers_no_second_service",
+        ),
+    ),
+    Mutation(
+        2,
+        "a response is ignored while the status is outdated",
+        "domain.steps.node_records.record_sign_of_life",
+        lambda _draft, _record: None,
+        _signs_of_life("test_nodes_that_respond_while_the_status_is_outdated_prevent_an_adoption"),
+    ),
+    Mutation(
+        2,
         "an adoption discards the evidence that a node runs",
         "domain.decisions.preconditions.why_not_decide",
         lambda *_, **__: None,
@@ -2028,6 +2045,16 @@ MUTATIONS = (
         "domain.recovery.stalled_candidates._last_progress",
         lambda _candidate, record: record.planned_at,
         UnitTest("simulation.test_long_waits", "test_stage_that_reports_progress_is_not_offered_for_exclusion"),
+    ),
+    Mutation(
+        28,
+        "the advice calls the volume of a later release unnecessary",
+        "domain.recovery.stalled_candidates.judge_exclusion",
+        lambda _context, _excluded: ExclusionRisk.NONE,
+        UnitTest(
+            "simulation.test_long_waits",
+            "test_advice_warns_that_the_volume_of_a_later_release_can_hold_a_later_service",
+        ),
     ),
     Mutation(
         28,

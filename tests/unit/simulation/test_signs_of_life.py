@@ -208,6 +208,31 @@ def test_outdated_status_with_evidence_is_replaced_only_after_the_nodes_are_name
     assert seen_alive(history) == []
 
 
+def test_status_that_is_rebuilt_from_nodes_on_tainted_hosts_has_the_evidence():
+    history = declared_lost(lingers=True)
+    history.reconcile()
+    history.edit_status(volumes=[])
+    flap(history, 0, 0)
+    assert history.status.outdated is None
+    assert len(seen_alive(history)) == 2
+    assert_no_second_service(history)
+
+
+def test_nodes_that_respond_while_the_status_is_outdated_prevent_an_adoption():
+    history = declared_lost()
+    for _ in range(12):
+        history.reconcile()
+    history.edit_status(volumes=[])
+    flap(history, 0, 0)
+    assert history.status.reason == Reason.STATUS_OUTDATED
+    assert len(seen_alive(history)) == 2
+    history.decide(Action.ADOPT, token="any")
+    assert describe_signs_of_life(history.status) in answer(history)[1]
+    assert stop_and_name_as_advised(history), history.status.next_step
+    history.reconcile()
+    assert seen_alive(history) == []
+
+
 def test_rebuilt_status_keeps_the_evidence_about_a_node_without_a_pod():
     history = seen_running()
     known = history.status.node(seen_alive(history)[0]).model_copy(update={"name": "gone", "node_id": "f" * 64})

@@ -33,7 +33,7 @@ def active_writers(nodes: list[NodeRecord], candidate: NodeRecord) -> list[NodeR
     return [
         record
         for record in nodes
-        if record is not candidate
+        if record.name != candidate.name
         and (record.name in names or (not names and record.volume == candidate.volume))
         and record.ended is not None
         and record.ended.evidence is not TerminationEvidence.CONTAINER_TERMINATED

@@ -14,7 +14,6 @@ from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.nodes.active_writers import active_writers, describe_writer, found_active_writer
 from ccf_operator.domain.nodes.image_refusals import may_start_candidate
-from ccf_operator.domain.nodes.machines import machine_of_live_node
 from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec
 from ccf_operator.domain.nodes.pod_progress import (
     PROGRESS_INTERVAL,
@@ -70,12 +69,11 @@ def gather_results(draft: Draft) -> None:
 def _yield_to_writers(draft: Draft, candidate: Candidate, record: NodeRecord) -> None:
     """Stop a candidate's node that found another process writing to its volume.
 
-    `record` is the candidate's node. The writer may be an earlier node that was wrongly recorded as terminated. In that
-    case, revoke the recorded termination, so that the volume must be fenced again. If no earlier node can be the
+    `record` is the candidate's node. The writer may be an earlier node that was wrongly recorded as terminated. This
+    reconcile has then revoked that termination, so the volume must be fenced again. If no earlier node can be the
     writer, schedule a normal retry.
     """
-    writers = active_writers(draft.status.nodes, record)
-    if not writers:
+    if not active_writers(draft.observation.status.nodes, record):
         message = (record.ended.message if record.ended is not None else None) or ""
         record_result(
             draft,
@@ -84,18 +82,7 @@ def _yield_to_writers(draft: Draft, candidate: Candidate, record: NodeRecord) ->
         )
         _retry_later(draft, candidate, record)
         return
-    evidence = describe_writer(record)
-    for writer in writers:
-        writer.ended, writer.released, writer.alive_evidence = None, False, evidence
-        writer.machine = machine_of_live_node(writer.machine, draft.observation.machines)
-        draft.add(
-            Event(
-                EventReason.NODE_RETURNED,
-                join_sentences(f"Node {writer.name} has not terminated.", evidence),
-                warning=True,
-            )
-        )
-    record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, evidence))
+    record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, describe_writer(record)))
     candidate_changes.detach_node(candidate, retry_at=None)
     draft.stop_node(record, StopReason.ENDED)
 

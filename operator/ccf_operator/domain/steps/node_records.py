@@ -8,10 +8,11 @@ from __future__ import annotations
 from datetime import datetime
 
 from ccf_operator.api.event_reasons import EventReason
-from ccf_operator.api.node_status import Ended, NodeRecord, PodState
+from ccf_operator.api.node_status import Command, Ended, NodeRecord, PodState
 from ccf_operator.api.spec import Recovery
 from ccf_operator.domain import staging_pods
 from ccf_operator.domain.draft import Draft
+from ccf_operator.domain.nodes.active_writers import active_writers, describe_writer, found_active_writer
 from ccf_operator.domain.nodes.disruptions import describe_disruption, disruption_of
 from ccf_operator.domain.nodes.machines import machine_of_live_node, machine_of_pod
 from ccf_operator.domain.nodes.pod_progress import pod_state, update_read_progress
@@ -28,6 +29,7 @@ from ccf_operator.domain.nodes.unreported import describe_unreported, unreported
 from ccf_operator.domain.nodes.unresponsive import describe_unresponsive, is_unresponsive, updated_silence
 from ccf_operator.domain.observation import PodView, ReadProgress
 from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.sentences import join_sentences
 
 
 def update_pod(draft: Draft, record: NodeRecord) -> None:
@@ -124,6 +126,19 @@ def _update_termination(draft: Draft, record: NodeRecord) -> None:
         _record_termination(draft, record, proof, before)
 
 
+def record_sign_of_life(draft: Draft, record: NodeRecord) -> None:
+    """Do the part of `update_state` that doubts a declaration. This never records a termination."""
+    if not responds(draft, record):
+        return
+    observation = draft.observation
+    proof = prove_node_termination(
+        record, draft.pod(record), observation.machines, draft.now, observation.watched_since
+    )
+    if (evidence := updated_alive_evidence(draft, record, proof)) is not None:
+        _record_response(draft, record)
+        record.alive_evidence = record.note = evidence
+
+
 def _record_response(draft: Draft, record: NodeRecord) -> None:
     """Record what a response proves: that the node's host still exists, and that it was wrongly declared lost."""
     if record.machine is not None and record.machine.uid is not None:
@@ -133,9 +148,25 @@ def _record_response(draft: Draft, record: NodeRecord) -> None:
 
 
 def _revoke_termination(draft: Draft, record: NodeRecord, wrong: Ended) -> None:
-    record.ended = None
+    record.ended, record.released = None, False
     message = f"Node {record.name} responds, so the evidence of its termination was wrong: {wrong.reason}"
     draft.add(Event(EventReason.NODE_RETURNED, message, warning=True))
+
+
+def record_active_writers(draft: Draft, record: NodeRecord) -> None:
+    """Revoke the termination of each node that a candidate's `stage` container found running.
+
+    Call this only in the reconcile that records the candidate's exit, or the report would undo a later confirmation.
+    """
+    if record.command is not Command.RECOVER or not found_active_writer(record):
+        return
+    evidence = describe_writer(record)
+    for writer in active_writers(draft.status.nodes, record):
+        writer.ended, writer.released = None, False
+        writer.alive_evidence = writer.note = evidence
+        writer.machine = machine_of_live_node(writer.machine, draft.observation.machines)
+        message = join_sentences(f"Node {writer.name} has not terminated.", evidence)
+        draft.add(Event(EventReason.NODE_RETURNED, message, warning=True))
 
 
 def _is_new_proof(proof: Ended, before: Ended | None) -> bool:

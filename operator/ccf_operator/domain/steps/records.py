@@ -78,12 +78,22 @@ def update_records(draft: Draft) -> None:
     # never started, whatever its pod shows.
     for record, node_id in unreached_ids(draft):
         record.node_id = node_id
+    live = list(status.live_nodes())
     for record in status.nodes:
         record.durability = updated_durability(record, draft.pod(record), draft.observation.syncs.get(record.name))
         node_records.update_state(draft, record)
         record.ended = with_disk_evidence(draft, record)
         if record.joined_at and record.ended and (used := status.volume(record.volume)):
             used.left_at = record.ended.at
+    # This precedes the decisions, because a report counts even if its candidate is excluded or its attempt aborted.
+    for record in live:
+        node_records.record_active_writers(draft, record)
+
+
+def record_signs_of_life(draft: Draft) -> None:
+    """Record the nodes that respond although they were declared lost. This is safe even with an outdated status."""
+    for record in draft.status.nodes:
+        node_records.record_sign_of_life(draft, record)
 
 
 def update_claims(draft: Draft) -> None:

@@ -4,14 +4,14 @@ import json
 from typing import Any
 
 from ccf_operator.api.attempt_status import CandidateResult
-from ccf_operator.api.node_status import Command, Ended, NeverRan, NodeRecord, TerminationEvidence
+from ccf_operator.api.node_status import Command, NodeRecord, TerminationEvidence
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.decide import Plan, decide
+from ccf_operator.domain.observation import ContainerView
 from unit.domain.given import (
     START,
-    at,
     attempt,
     candidate,
     configuration,
@@ -29,20 +29,10 @@ WRITER_REPORT = json.dumps({"version": 1, "error": "gen-0/ledger/ledger_9 went f
 M1_OUT_OF_SERVICE = {"m1": machine(out_of_service=True), "m2": machine("m2")}
 
 
-def stage_found_writer(message: str = WRITER_REPORT) -> Ended:
-    return Ended(
-        evidence=TerminationEvidence.NEVER_STARTED,
-        at=at(5),
-        never_ran=NeverRan.STAGE_FAILED,
-        exit_code=ExitCode.WRITTEN,
-        message=message,
-    )
-
-
-def network(former: TerminationEvidence = TerminationEvidence.OUT_OF_SERVICE, **fields: Any) -> NetworkStatus:
+def network(former: TerminationEvidence = TerminationEvidence.OUT_OF_SERVICE) -> NetworkStatus:
     """Return a status in which a and b have terminated. `former` is the evidence for a.
 
-    The candidate on the volume of a has found an active writer there.
+    The candidate on the volume of a is about to report an active writer there.
     """
     tried = record(
         "r-a",
@@ -51,7 +41,7 @@ def network(former: TerminationEvidence = TerminationEvidence.OUT_OF_SERVICE, **
         command=Command.RECOVER,
         attempt=1,
         node_id=None,
-        ended=stage_found_writer(**fields),
+        machine=host_record("m2"),
     )
     trying = candidate("a", node="r-a", generation=1)
     nodes = [
@@ -66,9 +56,13 @@ def network(former: TerminationEvidence = TerminationEvidence.OUT_OF_SERVICE, **
     return known
 
 
-def reconcile(of: NetworkStatus, **observed: Any) -> Plan:
+def reconcile(of: NetworkStatus, report: str = WRITER_REPORT, **observed: Any) -> Plan:
     pods = {"a": pod("a", machine="m1"), "c": pod("c", machine="m2")}
-    return decide(observation(of, after=9, **{"machines": M1_OUT_OF_SERVICE, "pods": pods, **observed}))
+    observed = {"machines": M1_OUT_OF_SERVICE, "pods": pods, **observed}
+    if any(one.name == "r-a" for one in of.live_nodes()):
+        stage = ended_container(ExitCode.WRITTEN, message=report)
+        observed["pods"]["r-a"] = pod("r-a", machine="m2", phase="Failed", stage=stage, ccf=ContainerView())
+    return decide(observation(of, after=9, **observed))
 
 
 def node(plan: Plan, name: str) -> NodeRecord:
@@ -115,5 +109,5 @@ def test_reported_termination_is_kept_and_the_candidate_is_retried_when_a_writer
 
 
 def test_unparsable_writer_report_marks_the_previous_node_of_the_volume_as_alive() -> None:
-    plan = reconcile(network(message="no JSON"))
+    plan = reconcile(network(), report="no JSON")
     assert [r.name for r in plan.status.nodes if r.alive_evidence] == ["a"]

@@ -2476,6 +2476,28 @@ MUTATIONS = (
     ),
     Mutation(
         38,
+        "an unread proposal is shown whatever happens to the nodes",
+        "domain.governance.proposals.are_nodes_and_spec_unchanged",
+        lambda _context: True,
+        UnitTest(
+            "simulation.test_outdated_votes",
+            "test_no_vote_is_requested_to_trust_a_joiner_that_has_terminated",
+            {"unread": "proposals"},
+        ),
+    ),
+    Mutation(
+        38,
+        "an unread node table keeps every proposal valid",
+        "domain.governance.proposals.possibly_valid_changes",
+        lambda context, *_: tuple(it for one in context.observation.open_proposals or () for it in one.actions),
+        UnitTest(
+            "simulation.test_outdated_votes",
+            "test_no_vote_is_requested_to_remove_a_node_that_the_quorum_now_needs",
+            {"unread": "node table"},
+        ),
+    ),
+    Mutation(
+        38,
         "a proposal that passes between two reads counts as absent",
         "domain.rollout.revisions.reprieved_nodes",
         lambda *_: frozenset(),

@@ -16,6 +16,7 @@ from ccf_operator.domain.observation import DecisionView
 from pages import commands
 from unit.cli.phases import network_object
 from unit.simulation.returned_majority import seen_running
+from unit.simulation.scenarios import is_awaiting_members, kill, opened, reconcile_until
 from unit.simulation.signs_of_life import seen_alive, stop
 
 ABORT = ["recovery", "abort", "bank", "-n", "default", "--yes"]
@@ -23,7 +24,11 @@ ABORT = ["recovery", "abort", "bank", "-n", "default", "--yes"]
 
 @pytest.fixture
 def history(monkeypatch):
-    found = seen_running()
+    return serve(seen_running(), monkeypatch)
+
+
+def serve(found, monkeypatch):
+    """Let the plugin's kubectl read a history, and create decisions in it."""
     found.has_old_crd = False
 
     async def respond(_kubectl, verb, kind, *flags, stdin=None):
@@ -35,7 +40,7 @@ def history(monkeypatch):
             found.reconcile()
             return json.dumps({"metadata": {"name": "a"}})
         if kind.startswith("ccfrecoverydecisions"):
-            return json.dumps({"status": found.status.decision("a").model_dump(mode="json")})
+            return json.dumps({"status": found.status.decisions[0].model_dump(mode="json")})
         if kind.startswith("ccfnetworks"):
             raw = network_object(found)
             raw["metadata"]["uid"] = found.cluster.network_uid
@@ -81,3 +86,16 @@ def test_older_crd_gets_no_decision_without_the_names(history, capsys):
     assert run([*ABORT, "--stopped-node", seen_alive(history)[0]]) == Exit.CLUSTER
     assert "Upgrade the operator and its CRDs" in printed(capsys)
     assert history.decisions == []
+
+
+@pytest.mark.parametrize("command", [["abort"], ["exclude", "bank-ledger-0f1e2-0"]], ids=["abort", "exclude"])
+def test_decision_that_comes_too_late_keeps_the_exit_code_and_the_answer_of_the_operator(monkeypatch, capsys, command):
+    accepted = opened()
+    kill(accepted)
+    reconcile_until(accepted, lambda: is_awaiting_members(accepted))
+    accepted.accept()
+    accepted.settle()
+    serve(accepted, monkeypatch)
+    verb, *arguments = command
+    assert run(["recovery", verb, "bank", *arguments, "-n", "default", "--yes", "-o", "json"]) == Exit.REFUSED
+    assert json.loads(capsys.readouterr().out)["state"] == "Refused"

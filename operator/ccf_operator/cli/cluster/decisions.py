@@ -17,10 +17,12 @@ from typing import Any
 from pydantic import TypeAdapter, ValidationError
 from pydantic.alias_generators import to_camel
 
-from ccf_operator.api.attempt_status import Attempt
+from ccf_operator.api.attempt_status import Attempt, AttemptPhase
 from ccf_operator.api.decision import Action
+from ccf_operator.api.reasons import Reason
 from ccf_operator.api.references import SiteName
 from ccf_operator.api.site_status import SiteRole, SiteStatus
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.display.formatting import sentence
 from ccf_operator.cli.errors import Exit, Failure
@@ -64,36 +66,42 @@ def approve_decision(network: Network, reason: str | None) -> Decision:
 
     Raises Failure (NOT_NOW) if no recovery is waiting for approval.
     """
-    return Decision(Action.APPROVE, _attempt_for(network, Action.APPROVE).token, reason=reason)
+    attempt = network.status.attempt
+    if attempt is None or not _waits_for_approval(attempt):
+        raise Failure(
+            Exit.NOT_NOW,
+            f"No recovery is waiting for approval. The network is in phase {network.status.phase.value}.",
+            _see_plan(network.name),
+        )
+    return Decision(Action.APPROVE, attempt.token, reason=reason)
 
 
 def why_refused(network: Network, action: Action) -> str | None:
-    """Return why the operator would refuse an action, as far as the status shows."""
+    """Return why the operator would refuse an action, as far as the status shows.
+
+    This decides only what the plugin offers. A command still submits such a decision if the status has a token for it,
+    because scripts rely on the operator's answer and on its exit code.
+    """
     return preconditions.why_refused(network.status, network.uid, action, datetime.now(UTC))
-
-
-def _require_possible(network: Network, action: Action) -> None:
-    if (why := why_refused(network, action)) is not None:
-        raise Failure(Exit.NOT_NOW, why, _see_plan(network.name))
-
-
-def _attempt_for(network: Network, action: Action) -> Attempt:
-    """Return the attempt that an action applies to. Raises Failure (NOT_NOW) if the operator would refuse it."""
-    _require_possible(network, action)
-    assert network.status.attempt is not None
-    return network.status.attempt
 
 
 def _see_plan(network: str) -> str:
     return f"To see what the operator is doing, run: {plugin_command('recovery', 'plan', network)}"
 
 
+def _waits_for_approval(attempt: Attempt) -> bool:
+    reasons = (Reason.TWO_SERVICES, Reason.ARCHIVE_UNREACHABLE)
+    return attempt.phase is AttemptPhase.AWAITING_APPROVAL or attempt.reason in reasons
+
+
 def volume_decision(network: Network, action: Action, volume: str, reason: str | None) -> Decision:
     """Build the decision that pins a volume (recovers from it) or excludes it, depending on `action`.
 
-    Raises Failure if no attempt is choosing a ledger, or if the volume is not part of the attempt.
+    Raises Failure if no attempt is in progress, or if the volume is not part of the attempt.
     """
-    attempt = _attempt_for(network, action)
+    attempt = network.status.attempt
+    token = _attempt_token(network.status, network.name)
+    assert attempt is not None
     candidates = [candidate.volume for candidate in attempt.candidates]
     candidates += (older.name for older in volumes_without_candidate(network.status, attempt))
     if volume not in candidates:
@@ -102,22 +110,28 @@ def volume_decision(network: Network, action: Action, volume: str, reason: str |
             f"Volume {volume} is not part of recovery attempt {attempt.number}.",
             f"Specify one of these volumes: {', '.join(candidates)}",
         )
-    return Decision(action, attempt.token, volume, reason)
+    return Decision(action, token, volume, reason)
 
 
 def abort_decision(network: Network, reason: str | None) -> Decision:
     """Build the decision that aborts the current attempt, or cancels a recovery that an administrator requested.
 
-    Raises Failure (NOT_NOW) if there is neither, or if it is too late.
+    Raises Failure (NOT_NOW) if there is neither, or while the operator terminates the nodes for the requested recovery.
     """
     if (site := network.status.archive) is not None and site.role is SiteRole.PROMOTING:
         if site.abort_token is None:
             raise Failure(Exit.NOT_NOW, "The takeover cannot be aborted now.", sentence(network.status.message))
         return Decision(Action.ABORT, site.abort_token, reason=reason)
     if (start := network.status.start) is not None:
-        _require_possible(network, Action.ABORT)
+        if start.ending_since is not None:
+            raise Failure(
+                Exit.NOT_NOW,
+                f"The operator is already terminating the nodes for decision {start.decision}. This cannot be undone.",
+                f"You can abort attempt {start.attempt} after it starts. To watch for it, run: "
+                f"{plugin_command('status', network.name, '--watch')}",
+            )
         return Decision(Action.ABORT, start.token, reason=reason)
-    return Decision(Action.ABORT, _attempt_for(network, Action.ABORT).token, reason=reason)
+    return Decision(Action.ABORT, _attempt_token(network.status, network.name), reason=reason)
 
 
 def stopped_nodes_decision(network: Network, nodes: Sequence[str], reason: str | None) -> Decision:
@@ -132,8 +146,8 @@ def stopped_nodes_decision(network: Network, nodes: Sequence[str], reason: str |
 
 def resume_decision(network: Network, reason: str | None) -> Decision:
     """Build the decision that resumes recovery after an aborted attempt. Raises Failure unless recovery is paused."""
-    _require_possible(network, Action.RESUME)
-    assert network.status.paused is not None
+    if network.status.paused is None:
+        raise Failure(Exit.NOT_NOW, "Recovery is not paused.", _see_plan(network.name))
     return Decision(Action.RESUME, network.status.paused.token, reason=reason)
 
 
@@ -142,10 +156,16 @@ def start_decision(network: Network, reason: str | None) -> Decision:
 
     Raises Failure (NOT_NOW) if a recovery has already started, or if the service has never been open.
     """
-    _require_possible(network, Action.START)
-    if (token := network.status.recovery_token) is None:
-        raise Failure(Exit.NOT_NOW, "The status has no token that starts a recovery.", _see_plan(network.name))
-    return Decision(Action.START, token, reason=reason)
+    status = network.status
+    if status.recovery_token is not None:
+        return Decision(Action.START, status.recovery_token, reason=reason)
+    if status.attempt is not None:
+        why = f"Recovery attempt {status.attempt.number} is already in progress."
+    elif status.start is not None:
+        why = f"Decision {status.start.decision} has already started recovery attempt {status.start.attempt}."
+    else:
+        why = "The service has never been open, so there is nothing to recover."
+    raise Failure(Exit.NOT_NOW, why, _see_plan(network.name))
 
 
 def site_of(network: Network) -> SiteStatus:
@@ -193,7 +213,6 @@ def adopt_decision(network: Network, volume: str | None, reason: str | None) -> 
 
     `volume` selects the service if the volumes hold several. Raises Failure (NOT_NOW) if they cannot be adopted now.
     """
-    _require_possible(network, Action.ADOPT)
     return Decision(Action.ADOPT, _orphaned_volumes_token(network), volume, reason)
 
 
@@ -216,3 +235,13 @@ def _orphaned_volumes_token(network: Network) -> str:
     if found.token is None:
         raise Failure(Exit.NOT_NOW, "You cannot adopt or ignore the volumes yet.", sentence(network.status.next_step))
     return found.token
+
+
+def _attempt_token(status: NetworkStatus, name: str) -> str:
+    if status.attempt is None:
+        raise Failure(
+            Exit.NOT_NOW,
+            f"No recovery is in progress. The network is in phase {status.phase.value}.",
+            _see_plan(name),
+        )
+    return status.attempt.token

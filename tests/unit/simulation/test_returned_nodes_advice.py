@@ -5,7 +5,8 @@ from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.views.recovery_plan import plan
 from ccf_operator.domain.nodes.signs_of_life import describe_signs_of_life
 from unit.simulation.returned_majority import seen_running
-from unit.simulation.running_service import run_for
+from unit.simulation.running_service import backups, run_for
+from unit.simulation.scenarios import opened
 
 
 def test_advice_warns_that_a_returning_kubelet_stops_nodes_without_pods():
@@ -13,7 +14,7 @@ def test_advice_warns_that_a_returning_kubelet_stops_nodes_without_pods():
     old = history.status.service.public_key
     run_for(history, 900, pause=28)
     assert history.status.reason == Reason.LOSS_DOUBTED
-    assert "To keep the old service" not in history.status.next_step
+    assert "To keep" not in history.status.next_step
     assert "A kubelet that reconnects stops" in history.status.next_step
     assert history.ccf.leader(old) is not None
     for host in history.cluster.machines.values():
@@ -28,3 +29,15 @@ def test_plan_that_repeats_the_status_gives_the_evidence_once():
     run_for(history, 60)
     shown = plan(Network("bank", "default", history.cluster.network_uid, {}, history.status, {}))
     assert shown.now.count(describe_signs_of_life(history.status)) == 1
+
+
+def test_wrong_taint_on_a_service_with_a_quorum_has_a_next_step():
+    history = opened()
+    host = history.cluster.pods[backups(history)[0].pod].machine
+    history.cluster.disconnect_host(host)
+    history.cluster.declare_host_lost(host, deleted=False, lingers=True)
+    history.cluster.reconnect_nodes(host)
+    run_for(history, 60)
+    assert history.status.attempt is None
+    assert describe_signs_of_life(history.status) in history.status.message
+    assert "--stopped-node" in history.status.next_step

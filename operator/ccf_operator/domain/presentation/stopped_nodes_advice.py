@@ -16,16 +16,18 @@ from ccf_operator.model.command_lines import STOPPED_NODE_FLAG, stopped_node_fla
 
 
 def add_signs_of_life(context: ReadOnlyContext, message: Message) -> Message:
-    """Add the nodes that were seen alive to any message, and the steps if they block an adoption or a candidate."""
+    """Add the nodes that were seen alive to any message, and the steps unless an attempt has chosen its winner."""
     status = context.status
     message = message.with_details(describe_signs_of_life(status))
     if any(STOPPED_NODE_FLAG in (step.command or "") for step in message.steps):
         return message
-    steps = stop_and_confirm(context, nodes_seen_alive(status))
+    alive = nodes_seen_alive(status)
+    steps = stop_and_confirm(context, alive)
     if status.outdated is not None:
         return message.preceded_by(*steps)
-    is_choosing = status.attempt is not None and status.attempt.winner is None
-    return message.followed_by(optional(*steps)) if is_choosing else message
+    if status.attempt is None:
+        return message.followed_by(optional(_advise_on_keeping(context, alive), *steps)) if steps else message
+    return message.followed_by(optional(*steps)) if status.attempt.winner is None else message
 
 
 def stop_and_confirm(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> list[Step]:
@@ -55,16 +57,17 @@ def advise_on_returned_nodes(context: ReadOnlyContext, nodes: Sequence[NodeRecor
         targets=names,
         command=_manifest(context, names),
     )
-    return Message(steps=(_advise_on_old_service(context, nodes), *stop_and_confirm(context, nodes)), required=required)
+    return Message(steps=(_advise_on_keeping(context, nodes), *stop_and_confirm(context, nodes)), required=required)
 
 
-def _advise_on_old_service(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> Step:
-    """Say how to keep the old service, unless that step would stop its nodes."""
+def _advise_on_keeping(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> Step:
+    """Say how to keep the nodes, unless that step would stop them."""
     deleted = [record.name for record in nodes if (pod := context.pod(record)) is None or pod.deleting]
     if not deleted:
-        return Step("To keep the old service, remove the taint and let the kubelet register again.")
+        kept = listed("node", [record.name for record in nodes])
+        return Step(f"To keep {kept}, remove the taint and let the kubelet register again.")
     return Step(
-        f"The old service may still serve clients, but removing the taint does not keep {listed('node', deleted)}. "
+        f"Clients may still use {listed('node', deleted)}, but removing the taint does not help. "
         "A kubelet that reconnects stops each node whose pod was deleted."
     )
 

@@ -2042,7 +2042,7 @@ MUTATIONS = (
     Mutation(
         28,
         "an exclusion is advised while the candidate shows progress",
-        "domain.recovery.stalled_candidates._last_progress",
+        "domain.recovery.stalled_candidates.last_progress",
         lambda _candidate, record: record.planned_at,
         UnitTest("simulation.test_long_waits", "test_stage_that_reports_progress_is_not_offered_for_exclusion"),
     ),

@@ -60,12 +60,12 @@ def _waits(context: ReadOnlyContext) -> Iterator[Stall]:
         yield Stall(best, best.silent_since, best.silent_since + context.spec.recovery.candidate_deadline)
     for candidate in awaited_candidates(context):
         if (record := context.status.node(candidate.node or "")) is not None:
-            yield Stall(candidate, _last_progress(candidate, record), _deadline(context, candidate, record))
+            yield Stall(candidate, last_progress(candidate, record), _deadline(context, candidate, record))
         elif not is_fenced(context, candidate):
             yield Stall(candidate, attempt.timeline.proven_at or context.now, None)
 
 
-def _last_progress(candidate: Candidate, record: NodeRecord) -> datetime:
+def last_progress(candidate: Candidate, record: NodeRecord) -> datetime:
     """Return when a candidate's pod last changed its state, or when `stage`, CCF or the comparer last advanced."""
     staged_at = record.staged.at if record.staged is not None else None
     signs = (record.planned_at, record.state_since, staged_at, last_progress_of_ccf(candidate))

@@ -204,10 +204,12 @@ def _bring_hosts_back(history: HangHistory, advice: str) -> bool:
     cluster = history.cluster
     needed = {cluster.claims[pod.volume].machine for pod in cluster.pods.values() if pod.machine is None}
     needed.update(host.name for host in _named_hosts(history, history.status.message))
-    hosts = [host for host in cluster.machines.values() if host.name in needed and host.exists and not host.works]
+    hosts = [host for host in cluster.machines.values() if host.name in needed and host.exists]
+    hosts = [host for host in hosts if host.tainted or not host.works]
     for host in hosts:
         host.cut = False
         cluster.power_on(host.name)
+        cluster.readmit_host(host.name)
     return bool(hosts)
 
 

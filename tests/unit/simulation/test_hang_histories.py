@@ -86,6 +86,10 @@ _REGRESSIONS = {
         patience=2,
     ),
     "rejecting_and_unheard_backups": Script(Setup(), event_sequence(("reject entries", 1, 0), ("drop outgoing", 1, 0))),
+    "hung_candidate_beside_tainted_hosts": Script(
+        Setup(),
+        event_sequence(("declare majority lost", 14, 7), ("until attempt", 6, 0), ("pass", 4, 3), ("hang", 14, 5)),
+    ),
     "joiner_of_failed_attempt": Script(
         Setup(cloud=True, durability="Periodic", agents=False),
         event_sequence(

@@ -4540,6 +4540,9 @@ spec:
                       - evidence
                     aliveEvidence:
                       type: string
+                    sightings:
+                      description: Internal.
+                      type: integer
                     released:
                       description: Internal.
                       type: boolean

@@ -607,6 +607,10 @@ class NodeRecord(StatusModel):
         "then distrusts every such declaration about its Kubernetes node. The evidence ends when the kubelet reports "
         "the termination, when the node runs normally again, or when an Abort decision names it in stoppedNodes.",
     )
+    sightings: Internal[int | None] = Field(
+        default=None,
+        description="How many times the node has received aliveEvidence. It tells new evidence from earlier evidence.",
+    )
     released: Internal[bool] = Field(
         default=False,
         description="Whether the node's termination is recorded and the finalizer of its pod has been removed.",

@@ -23,6 +23,13 @@ The operator never writes a higher number. One that was entered manually could m
 """
 
 
+class Sighting(StatusModel):
+    """The latest evidence that a node ran after its Kubernetes node was declared lost."""
+
+    number: int = Field(ge=1, le=MAX_NUMBER, description="Value of `sightings` in the node's record.")
+    ended: bool = Field(default=False, description="Whether that evidence has ended.")
+
+
 class VolumeAnnotation(StatusModel):
     """The JSON value of the annotation `ccf.dev/recovery`."""
 
@@ -83,6 +90,9 @@ class VolumeAnnotation(StatusModel):
     backup: RestoredBackup | None = Field(default=None, description="The backup from which the ledger was restored.")
     restore_digest: str | None = Field(
         default=None, description="Digest of the `spec.restore` for which the backup was restored."
+    )
+    sightings: dict[str, Sighting] | None = Field(
+        default=None, description="The latest sighting of each node of the network that has one, by node name."
     )
 
 

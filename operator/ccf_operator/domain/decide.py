@@ -66,6 +66,8 @@ def decide(observation: Observation) -> Plan:
         standby.correct_role(draft)
         drill.reconcile_drill(draft)
         is_outdated = draft.status.outdated is not None
+    # A restored or rebuilt status may not know that a node has outlived a taint.
+    records.recall_sightings(draft)
     if not is_outdated:
         # Every quorum verdict counts terminated nodes, so terminations are recorded first.
         records.update_node_and_claim_records(draft)

@@ -672,7 +672,7 @@ class History:
         self.cluster.collect(old)
         self.status, self.deleting, self.gone = NetworkStatus(), False, False
         self.invariants.forget_status()
-        self.signs_of_life.forget()
+        self.signs_of_life.forget(self)
         self.decided.clear()
 
     # Faults
@@ -703,7 +703,7 @@ class History:
     def _replace_status(self, status: NetworkStatus) -> None:
         self.status = _as_persisted(status)
         self.invariants.forget_status(self.status)
-        self.signs_of_life.forget()
+        self.signs_of_life.forget(self)
         self.decided.clear()
 
     def kill(self, name: str) -> None:

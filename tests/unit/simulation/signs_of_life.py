@@ -6,9 +6,11 @@ import re
 from typing import TYPE_CHECKING
 
 from ccf_operator.api.decision import Action, DecisionState
+from ccf_operator.contract.volume_annotation import read_annotation
 from ccf_operator.domain.nodes import active_writers
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.recovery.tokens import stopped_nodes_token
+from ccf_operator.model.labels import VOLUME_ANNOTATION
 from unit.simulation.kubernetes_model import Violation
 
 if TYPE_CHECKING:
@@ -35,9 +37,16 @@ class SignsOfLife:
         self._seen: set[str] = set()
         self._decisions: set[str] = set()
 
-    def forget(self) -> None:
-        """The evidence is only in the status, so it is lost with it."""
-        self._seen.clear()
+    def forget(self, history: History) -> None:
+        """Call this after the status is replaced. Evidence remains if a PVC has it, and the status has its node."""
+        annotations = (read_annotation(it.annotations.get(VOLUME_ANNOTATION)) for it in history.cluster.claims.values())
+        self._seen &= {
+            name
+            for annotation in filter(None, annotations)
+            for name, sighting in (annotation.sightings or {}).items()
+            if not sighting.ended and (record := history.status.node(name))
+            if sighting.number > (record.sightings or 0)
+        }
 
     def check(self, history: History, observation: Observation) -> None:
         """Call this after the status of the reconcile with this observation is written."""

@@ -58,6 +58,7 @@ from ccf_operator.domain.recovery.transitions import AttemptState
 from ccf_operator.domain.steps import attempt as attempt_steps
 from ccf_operator.domain.steps import attempt_lifecycle
 from ccf_operator.domain.steps.fencing import start_candidates
+from ccf_operator.domain.steps.node_records import recall_sighting
 from ccf_operator.model import labels
 from ccf_operator.model.identity import node_id
 from ccf_operator.model.txid import recovered_tx_id
@@ -150,6 +151,15 @@ def _traffic(name: str, **parameters: Any) -> UnitTest:
 
 def _signs_of_life(name: str, **parameters: object) -> UnitTest:
     return UnitTest("simulation.test_signs_of_life", name, parameters)
+
+
+def _stored_signs(name: str, **parameters: object) -> UnitTest:
+    return UnitTest("simulation.test_stored_signs_of_life", name, parameters)
+
+
+def _recall_any_sighting(draft, record, annotated):
+    record.sightings = None
+    recall_sighting(draft, record, annotated)
 
 
 def _abort_and_forget(context, decision):
@@ -703,6 +713,34 @@ MUTATIONS = (
         "domain.steps.node_records.record_sign_of_life",
         lambda _draft, _record: None,
         _signs_of_life("test_nodes_that_respond_while_the_status_is_outdated_prevent_an_adoption"),
+    ),
+    Mutation(
+        2,
+        "a restored status discards the evidence that a node runs",
+        "domain.steps.records.recall_sightings",
+        lambda _draft: None,
+        _stored_signs("test_restored_status_offers_no_second_service_until_the_nodes_are_named", passes=12),
+    ),
+    Mutation(
+        2,
+        "an annotation that lags brings the evidence back",
+        "domain.steps.node_records.recall_sighting",
+        _recall_any_sighting,
+        _stored_signs("test_annotation_that_lags_does_not_bring_the_evidence_back", end="named"),
+    ),
+    Mutation(
+        2,
+        "evidence does not reach the PVCs while the status is outdated",
+        "domain.adoption.volume_annotations.sighting_changes",
+        lambda _context: (),
+        _stored_signs("test_adoption_by_a_recreated_network_warns_of_the_nodes", how="seen while outdated"),
+    ),
+    Mutation(
+        2,
+        "a replayed confirmation ends newer evidence",
+        "domain.recovery.tokens.stopped_nodes_token",
+        lambda _uid, status: f"stopped-{status.counters.next_attempt}",
+        _stored_signs("test_replayed_confirmation_does_not_end_newer_evidence", is_restored=False),
     ),
     Mutation(
         2,

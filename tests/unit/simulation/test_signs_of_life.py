@@ -130,7 +130,7 @@ def test_only_the_named_node_counts_as_terminated():
     history = seen_running()
     named, other = seen_alive(history)
     stop(history, [named])
-    history.decide(Action.ABORT, stopped_nodes=[named])
+    abort_naming(history, [named])
     assert answer(history)[0] == "Applied"
     assert history.status.paused is not None
     history.reconcile()

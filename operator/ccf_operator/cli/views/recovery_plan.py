@@ -96,7 +96,7 @@ def _plan_for_state(network: Network) -> RecoveryPlan:
         return RecoveryPlan(
             "The operator takes no action because the status is older than what it found in the "
             f"cluster.\n{sentence(status.next_step)}",
-            tuple(f"{one.where}: {one.what}" for one in status.outdated.evidence),
+            (*(f"{one.where}: {one.what}" for one in status.outdated.evidence), *_volume_contents(found)),
             (),
             _orphaned_volume_choices(network, found) if found is not None and found.token is not None else (),
         )
@@ -141,6 +141,10 @@ def _site_plan(network: Network, site: SiteStatus) -> RecoveryPlan:
     return RecoveryPlan(_as_reported(status), (), tuple(site.possible_loss or ()), choices)
 
 
+def _volume_contents(found: OrphanedVolumes | None) -> tuple[str, ...]:
+    return tuple(f"{volume.name}: {volume.shows}" for volume in found.volumes) if found is not None else ()
+
+
 def _adoption_plan(network: Network, found: OrphanedVolumes) -> RecoveryPlan:
     status = network.status
     decidable = found.token is not None
@@ -157,7 +161,7 @@ def _adoption_plan(network: Network, found: OrphanedVolumes) -> RecoveryPlan:
     restore = None if is_restored else network.spec.get("restore")
     return RecoveryPlan(
         f"{situation}{next_step}",
-        tuple(f"{volume.name}: {volume.shows}" for volume in found.volumes),
+        _volume_contents(found),
         (),
         _orphaned_volume_choices(network, found, restore) if decidable else (),
     )

@@ -453,6 +453,11 @@ def _is_being_scanned(context: ReadOnlyContext, claim: ClaimView, known: Orphane
 
 
 def _describe_annotation(annotation: VolumeAnnotation) -> Iterator[str]:
+    if alive := [name for name, sighting in (annotation.sightings or {}).items() if not sighting.ended]:
+        yield (
+            f"These nodes were still running after their Kubernetes nodes were declared lost: {', '.join(alive)}. "
+            "Stop them or power off their hosts before you adopt the volume, or a recovery can fork the service."
+        )
     lineage = "generation" if len(annotation.lineage) == 1 else "generations"
     yield f"The volume has a ledger in {lineage} {', '.join(map(str, annotation.lineage))}."
     recoveries = counted(annotation.recovery_count, "time")

@@ -4,7 +4,8 @@ The operator writes the annotation while the service is healthy, and again when 
 annotation is known to describe the last state of the volume, so a later network can adopt the volume without a scan.
 
 The generations of a recovery attempt are recorded only after the attempt succeeds. During an attempt, the operator only
-marks the annotation as not final, because the members may open the recovered service.
+marks the annotation as not final, because the members may open the recovered service. The sightings of nodes
+(`nodes/signs_of_life.py`) are always kept current, on every PVC, because a node's own PVC may be lost with its host.
 """
 
 from __future__ import annotations
@@ -16,11 +17,12 @@ from ccf_operator.api.node_status import Machine, NodeRecord, TerminationEvidenc
 from ccf_operator.api.restore_status import WriteRisk
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
-from ccf_operator.contract.volume_annotation import VolumeAnnotation, write_annotation
+from ccf_operator.contract.volume_annotation import Sighting, VolumeAnnotation, write_annotation
 from ccf_operator.domain.cluster.newer_formats import newer_annotation
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import AnnotateClaim
 from ccf_operator.domain.nodes.durability import may_be_in_page_cache
+from ccf_operator.domain.nodes.signs_of_life import annotated_sightings
 from ccf_operator.domain.observation import annotation_on
 from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.recovery.data_loss.assessment import may_commit_before_writing
@@ -47,10 +49,18 @@ def annotation_changes(context: ReadOnlyContext) -> Iterator[AnnotateClaim]:
     for volume in context.status.volumes:
         known = _current_annotation(context, volume)
         if context.status.attempt is None or (known is None and context.status.promotion is not None):
-            wanted = annotation_of(context, volume)
+            wanted = annotation_of(context, volume) or _with_sightings(context, known)
         else:
-            wanted = known.model_copy(update={"final": False}) if known is not None else None
+            wanted = _with_sightings(context, known.model_copy(update={"final": False})) if known is not None else None
         if wanted is not None and (known is None or _without_mark(wanted) != _without_mark(known)):
+            yield from _write(context, volume, wanted)
+
+
+def sighting_changes(context: ReadOnlyContext) -> Iterator[AnnotateClaim]:
+    """Yield the effects that update only the sightings. This is safe even with an outdated status."""
+    for volume in context.status.volumes:
+        known = _current_annotation(context, volume)
+        if (wanted := _with_sightings(context, known)) is not None and wanted != known:
             yield from _write(context, volume, wanted)
 
 
@@ -104,7 +114,22 @@ def annotation_of(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnot
         versions=service.versions,
         high_water_mark=mark.tx_id if mark is not None and mark.service == service.public_key else None,
         backup=known.backup if known is not None else None,
+        sightings=_sightings(context),
     )
+
+
+def _with_sightings(context: ReadOnlyContext, known: VolumeAnnotation | None) -> VolumeAnnotation | None:
+    return known.model_copy(update={"sightings": _sightings(context)}) if known is not None else None
+
+
+def _sightings(context: ReadOnlyContext) -> dict[str, Sighting] | None:
+    """Return the sightings to store. Only a status that is known to be current drops those of nodes that it lacks."""
+    may_lack_nodes = context.status.outdated is not None or context.observation.deleting
+    sightings = annotated_sightings(context) if may_lack_nodes else {}
+    for record in context.status.nodes:
+        if record.sightings:
+            sightings[record.name] = Sighting(number=record.sightings, ended=record.alive_evidence is None)
+    return dict(sorted(sightings.items())) or None
 
 
 def _last_writer(status: NetworkStatus, volume: VolumeRecord, known: VolumeAnnotation | None) -> _LastWriter:

@@ -15,7 +15,7 @@ from ccf_operator.domain.decisions.rulings import ConfirmStopped, Ruling
 from ccf_operator.domain.nodes.signs_of_life import nodes_seen_alive, responds
 from ccf_operator.domain.observation import DecisionView
 from ccf_operator.domain.recovery.recovered_network import may_have_been_accepted
-from ccf_operator.domain.recovery.tokens import stopped_nodes_token, token_belongs_to_attempt
+from ccf_operator.domain.recovery.tokens import stopped_nodes_token
 from ccf_operator.domain.sentences import join_sentences
 
 
@@ -34,9 +34,11 @@ def abort_with_stopped_nodes(context: ReadOnlyContext, decision: DecisionView) -
 
 
 def _require_token(context: ReadOnlyContext, token: str) -> None:
-    attempt, current = context.status.attempt, stopped_nodes_token(context.uid, context.status)
-    if token != current and not (attempt is not None and token_belongs_to_attempt(token, attempt, context.uid)):
-        raise RefusedDecision(f"The token does not match the current recovery. The current token is {current}.")
+    if token != (current := stopped_nodes_token(context.uid, context.status)):
+        raise RefusedDecision(
+            "The token does not match the current recovery and the current evidence that nodes run. Check again that "
+            f"the nodes have stopped. The current token is {current}."
+        )
 
 
 def _named_nodes(context: ReadOnlyContext, names: list[str]) -> list[NodeRecord]:

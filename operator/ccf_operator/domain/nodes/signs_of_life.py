@@ -3,15 +3,20 @@
 While `aliveEvidence` is set, no taint and no deleted Node proves that the node has terminated. The evidence ends in
 only three ways: the kubelet reports the termination, the node is an ordinary running node again, or an administrator
 names the node as stopped (`decisions/stopped_nodes.py`).
+
+Each time the evidence begins is a numbered sighting. The PVC annotations keep a copy, which counts only if its number
+is higher than the record's. An older status therefore gets the evidence back, but a status that has ended it does not.
 """
 
 from __future__ import annotations
 
 from ccf_operator.api.node_status import Ended, NodeRecord
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.contract.volume_annotation import Sighting
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.nodes.termination import MACHINE_EVIDENCE
+from ccf_operator.domain.observation import annotation_on
 
 
 def responds(context: ReadOnlyContext, record: NodeRecord) -> bool:
@@ -46,6 +51,13 @@ def _is_kept_by_its_kubelet(context: ReadOnlyContext, record: NodeRecord) -> boo
 def nodes_seen_alive(status: NetworkStatus) -> list[NodeRecord]:
     """Return the nodes whose termination no declaration about their Kubernetes nodes can prove."""
     return [record for record in status.live_nodes() if record.alive_evidence is not None]
+
+
+def annotated_sightings(context: ReadOnlyContext) -> dict[str, Sighting]:
+    """Return the latest sighting of each node on any PVC. It has ended only if all of its copies agree."""
+    annotations = filter(None, map(annotation_on, context.observation.claims.values()))
+    copies = [entry for annotation in annotations for entry in (annotation.sightings or {}).items()]
+    return dict(sorted(copies, key=lambda entry: (entry[1].number, not entry[1].ended)))
 
 
 def describe_signs_of_life(status: NetworkStatus) -> str:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.domain.nodes.signs_of_life import nodes_seen_alive
 from ccf_operator.domain.recovery.data_loss.findings import DiskDoubt, LossAssessment
 from ccf_operator.domain.recovery.data_loss.frozen_wording import frozen_sentences
 from ccf_operator.domain.recovery.ranking import best_candidate
@@ -66,12 +67,14 @@ def pause_token(uid: str, attempt: int) -> str:
 
 
 def stopped_nodes_token(uid: str, status: NetworkStatus) -> str:
-    """Return the token that names stopped nodes, until an attempt begins or ends: `stopped-<digest>`.
+    """Return the token that names stopped nodes: `stopped-<digest>`.
 
+    It changes when an attempt begins or ends, and with each new sighting of a node, so it confirms no later evidence.
     No plain Abort accepts it. If an older CRD drops the names, the operator therefore refuses the decision.
     """
     attempt = status.attempt.number if status.attempt is not None else None
-    return f"stopped-{_digest(uid, attempt, status.counters.next_attempt)}"
+    sightings = sorted((record.name, record.sightings) for record in nodes_seen_alive(status))
+    return f"stopped-{_digest(uid, attempt, status.counters.next_attempt, sightings)}"
 
 
 def token_belongs_to_attempt(token: str, attempt: Attempt, uid: str) -> bool:

@@ -19,6 +19,7 @@ from ccf_operator.domain.adoption.orphaned_volumes import (
     scans_of_orphaned_volumes,
     updated_orphaned_volumes,
 )
+from ccf_operator.domain.adoption.volume_annotations import sighting_changes
 from ccf_operator.domain.archive.site_changes import PromotionBegan
 from ccf_operator.domain.archive.takeover import unscanned_volumes
 from ccf_operator.domain.cluster.deletions import Deletion
@@ -133,6 +134,8 @@ def report_outdated_status(draft: Draft, deletion: Deletion | None) -> None:
     # operator, even if the operator has moved to another namespace.
     if not draft.observation.namespace_terminating:
         draft.add(wanted_network_policy(draft.status.nodes))
+    if draft.status.outdated is not None:  # After an adoption, the next reconcile writes the annotations.
+        draft.add(*sighting_changes(draft))
     if (site := draft.status.archive) is not None:  # The operator would refuse a failover.
         site.token = site.possible_loss = None
     write_summary(draft, Facts(draft, deletion, is_status_outdated=True))

@@ -8,8 +8,9 @@ from __future__ import annotations
 from datetime import datetime
 
 from ccf_operator.api.event_reasons import EventReason
-from ccf_operator.api.node_status import Command, Ended, NodeRecord, PodState
+from ccf_operator.api.node_status import Command, Ended, NodeRecord, PodState, TerminationEvidence
 from ccf_operator.api.spec import Recovery
+from ccf_operator.contract.volume_annotation import Sighting
 from ccf_operator.domain import staging_pods
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.nodes.active_writers import active_writers, describe_writer, found_active_writer
@@ -119,10 +120,11 @@ def _update_termination(draft: Draft, record: NodeRecord) -> None:
     proof = prove_node_termination(
         record, draft.pod(record), observation.machines, draft.now, observation.watched_since
     )
-    record.alive_evidence = updated_alive_evidence(draft, record, proof)
-    if record.alive_evidence is not None:
-        record.note = record.alive_evidence
-    elif proof is not None and _is_new_proof(proof, before) and not has_unfinished_staging_pod(draft, record):
+    if (evidence := updated_alive_evidence(draft, record, proof)) is not None:
+        _record_alive_evidence(record, evidence)
+        return
+    record.alive_evidence = None
+    if proof is not None and _is_new_proof(proof, before) and not has_unfinished_staging_pod(draft, record):
         _record_termination(draft, record, proof, before)
 
 
@@ -136,7 +138,33 @@ def record_sign_of_life(draft: Draft, record: NodeRecord) -> None:
     )
     if (evidence := updated_alive_evidence(draft, record, proof)) is not None:
         _record_response(draft, record)
-        record.alive_evidence = record.note = evidence
+        _record_alive_evidence(record, evidence)
+
+
+def recall_sighting(draft: Draft, record: NodeRecord, annotated: Sighting) -> None:
+    """Record a sighting from the PVC annotations, if the status is too old to know it."""
+    if annotated.number <= (record.sightings or 0):
+        return
+    is_reported = record.ended is not None and record.ended.evidence is TerminationEvidence.CONTAINER_TERMINATED
+    if not (annotated.ended or is_reported):
+        evidence = f"A PVC annotation shows that node {record.name} ran after its Kubernetes node was declared lost."
+        _record_return(draft, record, evidence)
+    record.sightings = annotated.number
+
+
+def _record_alive_evidence(record: NodeRecord, evidence: str) -> None:
+    if record.alive_evidence is None or record.sightings is None:  # Releases up to 0.5.0 did not count.
+        record.sightings = (record.sightings or 0) + 1
+    record.alive_evidence = record.note = evidence
+
+
+def _record_return(draft: Draft, record: NodeRecord, evidence: str) -> None:
+    """Revoke a node's termination because of evidence other than its response to the operator."""
+    record.ended, record.released = None, False
+    _record_alive_evidence(record, evidence)
+    record.machine = machine_of_live_node(record.machine, draft.observation.machines)
+    message = join_sentences(f"Node {record.name} has not terminated.", evidence)
+    draft.add(Event(EventReason.NODE_RETURNED, message, warning=True))
 
 
 def _record_response(draft: Draft, record: NodeRecord) -> None:
@@ -157,16 +185,14 @@ def record_active_writers(draft: Draft, record: NodeRecord) -> None:
     """Revoke the termination of each node that a candidate's `stage` container found running.
 
     Call this only in the reconcile that records the candidate's exit, or the report would undo a later confirmation.
+    A joiner's report does not matter. Its `stage` looks only at its own volume, and only outside of an attempt, when a
+    joiner takes no volume of a voter (`is_needed_by_recovery`).
     """
     if record.command is not Command.RECOVER or not found_active_writer(record):
         return
     evidence = describe_writer(record)
     for writer in active_writers(draft.status.nodes, record):
-        writer.ended, writer.released = None, False
-        writer.alive_evidence = writer.note = evidence
-        writer.machine = machine_of_live_node(writer.machine, draft.observation.machines)
-        message = join_sentences(f"Node {writer.name} has not terminated.", evidence)
-        draft.add(Event(EventReason.NODE_RETURNED, message, warning=True))
+        _record_return(draft, writer, evidence)
 
 
 def _is_new_proof(proof: Ended, before: Ended | None) -> bool:

@@ -14,6 +14,7 @@ from ccf_operator.domain.membership.backfill import backfill_events, updated_bac
 from ccf_operator.domain.nodes.durability import updated_durability, with_disk_evidence
 from ccf_operator.domain.nodes.image_probe import image_events, probed_images, updated_images
 from ccf_operator.domain.nodes.records import unreached_ids
+from ccf_operator.domain.nodes.signs_of_life import annotated_sightings
 from ccf_operator.domain.obstacles.answer_tracking import updated_unexpected_answers
 from ccf_operator.domain.obstacles.sources import find_obstacles, refusal_events
 from ccf_operator.domain.obstacles.tracking import updated_obstacles
@@ -88,6 +89,13 @@ def update_records(draft: Draft) -> None:
     # This precedes the decisions, because a report counts even if its candidate is excluded or its attempt aborted.
     for record in live:
         node_records.record_active_writers(draft, record)
+
+
+def recall_sightings(draft: Draft) -> None:
+    """Record the signs of life that only the PVC annotations have. This is safe even with an outdated status."""
+    for name, sighting in annotated_sightings(draft).items():
+        if (record := draft.status.node(name)) is not None:
+            node_records.recall_sighting(draft, record, sighting)
 
 
 def record_signs_of_life(draft: Draft) -> None:

@@ -5,12 +5,12 @@ Only the advice depends on these results (rule 28). The deadlines that end each 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Sequence, Set
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import Enum, auto
 
-from ccf_operator.api.attempt_status import Candidate, CandidateResult
+from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.reasons import Reason
 from ccf_operator.domain.cluster.newer_formats import newer_formats
@@ -98,17 +98,22 @@ def has_other_ledger(context: ReadOnlyContext, stalled: Sequence[Candidate]) -> 
 
 def judge_exclusion(context: ReadOnlyContext, excluded: Sequence[Candidate]) -> ExclusionRisk:
     """Return what the recovery risks without these candidates."""
-    attempt, recovery = context.attempt.model_copy(deep=True), context.spec.recovery
     volumes = {candidate.volume for candidate in excluded}
     if volumes & newer_formats(context).keys():
         return ExclusionRisk.LATER_SERVICE
-    for candidate in attempt.candidates:
-        if candidate.volume in volumes:
-            candidate.result = CandidateResult.EXCLUDED
-    if attempt.pinned in volumes:
-        attempt.pinned = None
+    attempt, recovery = _after_exclusion(context.attempt, volumes), context.spec.recovery
     if assess_data_loss(context.status, attempt, recovery).loss_possible:
         return ExclusionRisk.NEEDS_APPROVAL
     without_trust = recovery.model_copy(update={"trust_machine_disks": False})
     is_proven = not assess_data_loss(context.status, attempt, without_trust).loss_possible
     return ExclusionRisk.NONE if is_proven else ExclusionRisk.UNASKED
+
+
+def _after_exclusion(attempt: Attempt, volumes: Set[str]) -> Attempt:
+    """Return a copy of the attempt as an exclusion of these volumes would leave it."""
+    candidates = [
+        candidate.model_copy(update={"result": CandidateResult.EXCLUDED}) if candidate.volume in volumes else candidate
+        for candidate in attempt.candidates
+    ]
+    pinned = None if attempt.pinned in volumes else attempt.pinned
+    return attempt.model_copy(update={"candidates": candidates, "pinned": pinned})

@@ -204,8 +204,8 @@ def _bring_hosts_back(history: HangHistory, advice: str) -> bool:
     cluster = history.cluster
     needed = {cluster.claims[pod.volume].machine for pod in cluster.pods.values() if pod.machine is None}
     needed.update(host.name for host in _named_hosts(history, history.status.message))
-    hosts = [host for host in cluster.machines.values() if host.name in needed and host.exists]
-    hosts = [host for host in hosts if host.tainted or not host.works]
+    hosts = [host for host in cluster.machines.values() if host.name in needed and (host.exists or host.on)]
+    hosts = [host for host in hosts if host.given_up or not host.works]
     for host in hosts:
         host.cut = False
         cluster.power_on(host.name)
@@ -235,11 +235,18 @@ def _decide(history: HangHistory, advice: str) -> bool:
     """A recovery is only for a service that clients cannot use."""
     before = len(history.decisions)
     token = history.shown_token()
-    earlier = (decision for decision in history.decisions if decision.spec.action is not Action.EXCLUDE)
-    is_decided = any(decision.spec.token == token and decision.state != "Rejected" for decision in earlier)
+    is_decided = any(decision.spec.token == token and _follows_advice(decision) for decision in history.decisions)
     if token is not None and token in advice and not is_decided and (history.status.attempt or not commits(history)):
         history.make_requested_decision()
     return len(history.decisions) > before
+
+
+def _follows_advice(decision) -> bool:
+    """An exclusion, or a random abort or resume that was refused, leaves the advised decision with that token open."""
+    action = decision.spec.action
+    return action is not Action.EXCLUDE and not (
+        action in (Action.ABORT, Action.RESUME) and decision.state == "Refused"
+    )
 
 
 _STEPS = {

@@ -145,6 +145,7 @@ def test_each_outcome_has_its_exit_code() -> None:
     assert codes == {
         "Staged": 0,
         "Failed": 1,
+        "DiskError": 9,
         "BadPlan": 2,
         "Claimed": 3,
         "Missing": 4,

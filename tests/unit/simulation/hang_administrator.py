@@ -244,9 +244,8 @@ def _decide(history: HangHistory, advice: str) -> bool:
 def _follows_advice(decision) -> bool:
     """An exclusion, or a random abort or resume that was refused, leaves the advised decision with that token open."""
     action = decision.spec.action
-    return action is not Action.EXCLUDE and not (
-        action in (Action.ABORT, Action.RESUME) and decision.state == "Refused"
-    )
+    is_refused_pause = action in (Action.ABORT, Action.RESUME) and decision.state == "Refused"
+    return action is not Action.EXCLUDE and not is_refused_pause
 
 
 _STEPS = {

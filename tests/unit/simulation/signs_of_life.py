@@ -68,6 +68,8 @@ class SignsOfLife:
 
     def _record_answers(self, observation: Observation) -> None:
         self._seen |= observation.responding_without_pod
+        if observation.machines is None:
+            return  # The operator cannot read Nodes, so it sees no declaration.
         for record in observation.status.nodes:
             answers, pod = observation.answers.get(record.name), observation.pods.get(record.name)
             if answers is None or not answers.reached or pod.uid != record.pod_uid or record.machine is None:

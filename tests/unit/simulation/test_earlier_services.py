@@ -1,5 +1,6 @@
 """A node of a lost service may never be shown to have terminated, but it is no voter of the recovered service."""
 
+from ccf_operator.api.reasons import Reason
 from unit.simulation.events import event_sequence
 from unit.simulation.hang_events import apply_hang_events
 from unit.simulation.hang_history import Setup, network
@@ -13,7 +14,9 @@ def test_second_disaster_is_recovered_while_a_host_of_the_first_is_still_down():
     events = event_sequence(*FIRST_DISASTER, ("hang disk", 17, 0))
     history, error = play(Script(THREE_HOSTS, events, patience=2))
     assert error is None
-    assert history.status.recoveries == 2
+    second = [status.attempt for status in history.statuses if status.attempt and status.attempt.number == 2]
+    assert second[-1].winner is not None
+    assert all(attempt.reason is not Reason.LOSS_DOUBTED for attempt in second)
 
 
 def test_joiner_that_the_recovery_still_awaits_belongs_to_the_recovered_service():

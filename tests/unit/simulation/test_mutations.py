@@ -2123,7 +2123,7 @@ MUTATIONS = (
         5,
         "a hung replay is waited for without a limit",
         "domain.recovery.replay.replay_limit",
-        lambda *_: timedelta.max,
+        lambda *_: timedelta(days=365),
         UnitTest(
             "simulation.test_nodes_outside_a_service",
             "test_a_hung_replay_times_out_and_its_transactions_are_not_dropped_without_approval",

@@ -19,6 +19,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.helper_pods.policy import Kind, kind_of
 from ccf_operator.domain.membership.known_to_primary import describe_unregistered, unregistered_joiners
 from ccf_operator.domain.nodes import unresponsive
+from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.nodes.published_names import describe_missing_record, joiners_without_record
 from ccf_operator.domain.nodes.termination import describe_ccf_failure, found_no_room
 from ccf_operator.domain.nodes.unexpected_answers import as_unusable, overdue_answers, request_of
@@ -251,6 +252,8 @@ def _unresponsive_nodes(context: ReadOnlyContext) -> Iterator[Obstacle]:
     for record in unresponsive.unresponsive_nodes(context.status.live_nodes(), context.now):
         if record.absence is not None and record.absence.cause in (AbsenceCause.HUNG, AbsenceCause.DISK_HUNG):
             continue  # The network is not the cause.
+        if not is_reported_running(context, record):
+            continue  # Its Kubernetes node has stopped reporting, which no NetworkPolicy explains.
         if record.stop is None and record.silence is not None and record.silence.cause is not None:
             reason = record.silence.cause.value
             yield _obstacle(

@@ -17,9 +17,12 @@ See `two_services.py`.
 
 from __future__ import annotations
 
+from functools import partial
+
 from ccf_operator.api.attempt_status import Approval, Attempt, AttemptPhase, AttemptResult, Candidate, CandidateResult
+from ccf_operator.api.durability import Durability
 from ccf_operator.api.reasons import Reason
-from ccf_operator.api.spec import Recovery, RecoveryMode, StandingApproval
+from ccf_operator.api.spec import RecoveryMode, StandingApproval
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.backup_text import describe_backups
 from ccf_operator.domain.cluster.newer_formats import newer_formats
@@ -28,9 +31,10 @@ from ccf_operator.domain.recovery.data_loss.assessment import (
     assess_data_loss,
     assess_ledgers,
     committed_beside,
+    may_commit_before_writing,
     why_writes_may_be_lost,
 )
-from ccf_operator.domain.recovery.data_loss.findings import LaterServiceLost, LossAssessment
+from ccf_operator.domain.recovery.data_loss.findings import DiskDoubt, LaterServiceLost, LossAssessment
 from ccf_operator.domain.recovery.standing_approval import Covered, NotCovered, judge_standing_approval, unread_archive
 from ccf_operator.domain.recovery.tokens import choice_token, earlier_choice_token
 from ccf_operator.domain.recovery.transitions import AttemptState
@@ -201,11 +205,24 @@ def _newer_volumes(context: ReadOnlyContext) -> list[str]:
 
 def _advice_for_next_time(context: ReadOnlyContext, best: Candidate, assessment: LossAssessment) -> list[str]:
     """Return the settings with which a recovery like this one needs no administrator."""
-    trusting = Recovery(trust_machine_disks=True)  # It waives the same doubts as synchronous writes do.
-    if_synchronous = assess_ledgers(context.attempt, lambda it: why_writes_may_be_lost(context.status, trusting, it))
-    if context.status.adopted is None and not if_synchronous.loss_possible:
+    if _would_synchronous_writes_help(context):
         return ["To rule out such a loss in later recoveries, set spec.storage.durability to Synchronous."]
     verdict = judge_standing_approval(context, StandingApproval(all_volumes_verified=True), best, assessment)
     if isinstance(verdict, Covered):
         return [f"To approve such recoveries in advance, set {STANDING_APPROVAL}.allVolumesVerified to true."]
     return []
+
+
+def _would_synchronous_writes_help(context: ReadOnlyContext) -> bool:
+    """Return whether a change of the durability to Synchronous would rule out a loss in a recovery like this one."""
+    if context.spec.durability is Durability.SYNCHRONOUS or context.status.adopted is not None:
+        return False
+    return not assess_ledgers(context.attempt, partial(_doubt_despite_synchronous_writes, context)).loss_possible
+
+
+def _doubt_despite_synchronous_writes(context: ReadOnlyContext, node_id: str) -> DiskDoubt | None:
+    """Synchronous writes survive a restart. They do not prove that a host which was declared lost stopped writing."""
+    doubt = why_writes_may_be_lost(context.status, context.spec.recovery, node_id)
+    if doubt is DiskDoubt.MACHINE_RESTARTED:
+        return DiskDoubt.SINGLE_NODE if may_commit_before_writing(context.status, node_id) else None
+    return doubt

@@ -61,6 +61,7 @@ from unit.simulation.invariants import Invariants
 from unit.simulation.kubernetes_model import IMAGE, IMAGES, PULLED, Kubernetes, Pod, Violation
 from unit.simulation.signs_of_life import Rechecks, SignsOfLife, stop_and_name_as_advised
 from unit.simulation.status_invariants import (
+    assert_advice_changes_the_spec,
     assert_pending_pods_are_reported,
     assert_refusals_are_reported,
     assert_status_is_actionable,
@@ -286,6 +287,7 @@ class History:
         observation = self.observe(between)
         plan = decide(observation)
         assert_status_is_actionable(plan.status)
+        assert_advice_changes_the_spec(observation.spec, plan.status)
         assert_refusals_are_reported(observation, plan.status)
         assert_pending_pods_are_reported(observation, plan.status)
         self.asked += 1

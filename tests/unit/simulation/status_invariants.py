@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
+import json
+import re
+from collections.abc import Iterator
+
 from ccf_operator.api.attempt_status import CandidateResult
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind, Actor
+from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.effects import CreateNode
 from ccf_operator.domain.observation import Observation
@@ -44,6 +49,32 @@ def assert_status_is_actionable(status: NetworkStatus) -> None:
     if status.reason == Reason.OPERATOR_ISOLATED:
         assert required is None or required.kind not in _STOP_ACTIONS, required
         assert not any(words in status.next_step for words in _STOP_COMMANDS), status.next_step
+
+
+def assert_advice_changes_the_spec(spec: CCFNetworkSpec, status: NetworkStatus) -> None:
+    """Check that no message advises a value that the spec already has."""
+    texts = (status.message, status.next_step, *(condition.message for condition in status.conditions))
+    for advice, change in _advised_changes("\n".join(texts)):
+        if _is_in_effect(change, {"spec": spec.model_dump(mode="json", by_alias=True)}):
+            raise Violation(f"the status advises what the spec already has: {advice}")
+
+
+def _advised_changes(text: str) -> Iterator[tuple[str, dict]]:
+    """Yield each sentence or command that changes the spec, with the change as a merge patch."""
+    for found in re.finditer(r"[Ss]et (spec(?:\.\w+)+)(?: to (\w+)|: (\w+)|(?=\.(?:\s|$)))", text):
+        change = found[2] or found[3] or "true"
+        for key in reversed(found[1].split(".")):
+            change = {key: change}
+        yield found[0], change
+    for found in re.finditer(r"patch ccf .*?'(\{.*?\})'", text):
+        yield found[0], json.loads(found[1])
+
+
+def _is_in_effect(change: object, current: object) -> bool:
+    if not isinstance(change, dict):
+        return str(change).lower() == str(current).lower()
+    fields = current if isinstance(current, dict) else {}
+    return all(_is_in_effect(value, fields.get(key)) for key, value in change.items())
 
 
 def assert_pending_pods_are_reported(observation: Observation, status: NetworkStatus) -> None:

@@ -1,0 +1,91 @@
+"""After hosts are lost, the advice names a setting that would help, and blames no NetworkPolicy."""
+
+import pytest
+
+from ccf_operator.api.durability import Durability
+from ccf_operator.api.reasons import Reason
+from ccf_operator.api.spec import StandingApproval
+from ccf_operator.model.durations import Duration
+from unit.simulation import hang_history
+from unit.simulation.cloud import production_network
+from unit.simulation.kubernetes_model import Violation
+from unit.simulation.running_service import backups, run_for
+from unit.simulation.status_invariants import assert_advice_changes_the_spec
+
+
+def change(history, part, **fields):
+    changed = getattr(history.spec, part).model_copy(update=fields)
+    history.spec = history.spec.model_copy(update={part: changed})
+    history.generation += 1
+
+
+def with_durability(durability):
+    history = production_network("abcabc")
+    change(history, "storage", durability=durability)
+    run_for(history, 300)
+    assert {record.durability.mode for record in history.status.joined_nodes()} == {durability}
+    history.watch()
+    return history
+
+
+def lose_two_hosts(history, *, deleted=False):
+    """Two hosts stop for good. Their disks attach to other hosts."""
+    for node in backups(history):
+        host = history.cluster.pods[node.pod].machine
+        history.cluster.power_off(host)
+        history.cluster.declare_host_lost(host, deleted=deleted, lingers=False)
+    run_for(history, 200, pause=5)
+
+
+@pytest.mark.parametrize("durability", [Durability.SYNCHRONOUS, Durability.PERIODIC])
+@pytest.mark.parametrize("deleted", [False, True], ids=["tainted", "deleted"])
+def test_approval_names_only_a_setting_that_would_have_helped(durability, deleted):
+    history = with_durability(durability)
+    lose_two_hosts(history, deleted=deleted)
+    assert history.status.reason == Reason.APPROVAL_REQUIRED
+    assert "Synchronous" not in history.status.message
+    assert ("allVolumesVerified" in history.status.message) != deleted
+
+
+def test_advised_standing_approval_recovers_from_tainted_hosts():
+    history = with_durability(Durability.SYNCHRONOUS)
+    change(history, "recovery", standing_approval=StandingApproval(all_volumes_verified=True))
+    lose_two_hosts(history)
+    assert history.status.reason == Reason.ACCEPT_SERVICE
+
+
+def test_recovery_does_not_blame_network_policies_for_a_dead_host():
+    history = hang_history.network(hang_history.Setup(agents=False))
+    change(history, "recovery", fence_stuck_quorum_after=Duration("2m"))
+    silent, crashing = backups(history)
+    history.cluster.power_off(history.cluster.pods[silent.pod].machine)
+    run_for(history, 40, pause=5)
+    history.kill(crashing.pod)
+    history.statuses.clear()
+    run_for(history, 300, pause=5)
+    assert history.status.reason == Reason.ACCEPT_SERVICE
+    assert [status.reason for status in history.statuses if "networkpolicy" in status.next_step] == []
+
+
+@pytest.mark.parametrize(
+    "advice",
+    [
+        "To be safe, set spec.storage.durability to Synchronous.",
+        """kubectl patch ccf bank -n default --type merge -p '{"spec": {"nodes": 3}}'""",
+    ],
+)
+def test_histories_reject_advice_that_changes_nothing(advice):
+    history = production_network("abc")
+    assert_advice_changes_the_spec(history.spec, history.status)
+    with pytest.raises(Violation):
+        assert_advice_changes_the_spec(history.spec, history.status.model_copy(update={"next_step": advice}))
+
+
+def test_approval_after_a_power_cut_advises_synchronous_writes():
+    history = with_durability(Durability.PERIODIC)
+    for host in history.cluster.machines:
+        history.cluster.power_off(host)
+        history.cluster.power_on(host)
+    run_for(history, 200, pause=5)
+    assert history.status.reason == Reason.APPROVAL_REQUIRED
+    assert "set spec.storage.durability to Synchronous" in history.status.message

@@ -331,6 +331,7 @@ def pools(amd64, arm64):
         (pools("abc", "!"), {}, "", []),
         (pools("abc", "!"), {"tolerations": [{"operator": "Exists"}]}, "", [WARNING]),
         (pools("!", "abc"), {}, "", [FAILURE]),
+        (pools("", "abc"), {}, "", [WARNING]),
         (pools("", "abc"), {}, "012", [WARNING]),
         (machines("abc"), {}, "", []),
         (FORBIDDEN, {}, "", []),

@@ -33,8 +33,10 @@ def judge_nodes(pod: Object, status: NetworkStatus, machines: Sequence[Object] |
         message = f"CCF runs only on x86-64, but the pods can also be scheduled on {others} Kubernetes nodes."
         return [Finding(NODES, Result.WARNING, message, fix)]
     message = f"CCF runs only on x86-64, but only {others} Kubernetes nodes accept the pods."
-    result = Result.WARNING if status.joined_nodes() else Result.FAILURE  # The simulator runs on any architecture.
-    return [Finding(NODES, result, message, f"Provide x86-64 Kubernetes nodes that accept the pods. {fix}")]
+    fix = f"Unless the image is the simulator, provide x86-64 Kubernetes nodes that accept the pods. {fix}"
+    # The simulator runs on any architecture, but a manifest does not show whether its image is the simulator.
+    may_be_simulator = bool(status.joined_nodes()) or _X86_64 not in map(_architecture, machines)
+    return [Finding(NODES, Result.WARNING if may_be_simulator else Result.FAILURE, message, fix)]
 
 
 def judge_operator(pod_spec: Object, machines: Sequence[Object] | Refused) -> list[Finding]:

@@ -10,7 +10,7 @@ import asyncio
 import os
 import sys
 
-from ccf_operator.kube.errors import NotFound
+from ccf_operator.kube.errors import NotServed
 from ccf_operator.kube.gateway import Gateway
 
 
@@ -25,7 +25,7 @@ async def remaining(gateway: Gateway, namespaces: list[str]) -> list[str]:
             lists = [await gateway.list_networks(namespace) for namespace in namespaces]
         else:
             lists = [await gateway.list_networks()]
-    except NotFound:
+    except NotServed:
         return []
     return [f"{n['metadata']['namespace']}/{n['metadata']['name']}" for found in lists for n in found]
 

@@ -79,6 +79,15 @@ def retry_after(error: Exception) -> float:
     return error.retry_after if isinstance(error, KubeError) else 0.0
 
 
+def _names_object(answer: object) -> bool:
+    """Return whether a Status is about one object.
+
+    The 404 for a kind that is not served names none. It is plain text until Kubernetes 1.37, and then a Status.
+    """
+    details = answer.get("details") if isinstance(answer, dict) else None
+    return isinstance(details, dict) and bool(details.get("name"))
+
+
 def from_answer(status: int, body: bytes, retry_after: str = "") -> KubeError:
     """Return the error for a failed response, given its body (usually a `metav1.Status`) and Retry-After header."""
     message, reason = body.decode(errors="replace")[:500], ""
@@ -91,8 +100,7 @@ def from_answer(status: int, body: bytes, retry_after: str = "") -> KubeError:
         reason = str(answer.get("reason") or "")
     kind: type[KubeError]
     if status == 404:
-        # For a kind that is not served, the body is not a JSON Status.
-        kind = NotFound if reason == "NotFound" else NotServed
+        kind = NotFound if reason == "NotFound" and _names_object(answer) else NotServed
     elif status == 409:
         kind = AlreadyExists if reason == "AlreadyExists" else Conflict
     elif status in (401, 403):

@@ -11,14 +11,13 @@ import hashlib
 from collections.abc import AsyncIterator, Iterable
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
-from http import HTTPStatus
 
 import httpx
 
 from ccf_operator.attestation.evidence import Evidence
 from ccf_operator.attestation.responses import parse_quotes
 from ccf_operator.ccf import dialing
-from ccf_operator.ccf.governance.gov_api import AnswerRejected, GovernanceClient, GovernanceError, NotCommitted, Refusal
+from ccf_operator.ccf.governance.gov_api import AnswerRejected, GovernanceClient, GovernanceError, NotCommitted
 from ccf_operator.ccf.governance.reader import read_proposal, read_service_info
 from ccf_operator.ccf.governance.state import ProposalRow, ProposalState
 from ccf_operator.ccf.pinned_tls import open_proven
@@ -92,7 +91,7 @@ async def _read_view(client: GovernanceClient, summary: Summary, ask: tuple[TxID
         try:
             proposals.append(await read_proposal(records, row, members))
         except GovernanceError as error:
-            if error.status == HTTPStatus.NOT_FOUND:
+            if error.is_absent:
                 raise _ProposalDeleted from error
             raise
     nodes, retired = await _read_nodes(client, summary.node_id)
@@ -144,7 +143,7 @@ async def _read_encrypted_share(client: GovernanceClient, member_id: str) -> byt
     try:
         return responses.parse_encrypted_share(await client.get(f"/gov/recovery/encrypted-shares/{member_id}"))
     except GovernanceError as error:
-        if error.status == HTTPStatus.NOT_FOUND and error.code != Refusal.FRONTEND_NOT_OPEN:
+        if error.is_absent:
             return None
         raise
 
@@ -295,7 +294,7 @@ class _Records:
         try:
             await self._client.read(path)
         except GovernanceError as error:
-            if error.status == HTTPStatus.NOT_FOUND:
+            if error.is_absent:
                 return False
             raise
         return True

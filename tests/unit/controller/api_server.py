@@ -68,7 +68,7 @@ class ApiServer:
         if method == "GET":
             self.read.append(path)
             found = self.objects.get(path)
-            return Answer(200, found) if found is not None else Answer(404, {"reason": "NotFound"})
+            return Answer(200, found) if found is not None else _not_found(path)
         if method == "DELETE":
             return Answer(200, self.objects.pop(path, {}))
         if method == "PATCH":
@@ -82,7 +82,7 @@ class ApiServer:
             return Answer(200, self.objects[path])
         if method == "PUT":
             if path not in self.objects:
-                return Answer(404, {"reason": "NotFound"})
+                return _not_found(path)
             if self._is_outdated(path, body["metadata"].get("resourceVersion")):
                 return Answer(409, {"reason": "Conflict"})
             self.replace(path, body)
@@ -116,3 +116,7 @@ def _is_selected(found: Raw, selector: str) -> bool:
     return all(
         labels.get(key) == value for key, _, value in (one.partition("=") for one in filter(None, selector.split(",")))
     )
+
+
+def _not_found(path: str) -> Answer:
+    return Answer(404, {"reason": "NotFound", "details": {"name": path.rpartition("/")[2]}})

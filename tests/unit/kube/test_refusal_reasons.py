@@ -75,7 +75,7 @@ KNOWN = {one.reason for one in ADVICE if one.source is ObstacleSource.API_SERVER
     ],
 )
 def test_api_server_error_is_mapped_to_a_known_reason(status: int, reason: str, message: str, expected: str) -> None:
-    error = from_answer(status, json.dumps({"reason": reason, "message": message}).encode())
+    error = from_answer(status, json.dumps({"reason": reason, "message": message, "details": {"name": "a"}}).encode())
     assert reason_of(error) == expected
     assert expected in KNOWN
 

@@ -159,6 +159,10 @@ The message is written to the status, and it can include a constitution's long s
 """
 
 
+_UNEXPLAINED = "Unexplained"
+"""The code of an error response that is not in CCF's format."""
+
+
 class Refusal(StrEnum):
     """The errors of CCF that callers handle specially (CCF facts §6).
 
@@ -191,6 +195,11 @@ class GovernanceError(Exception):
     def refusal(self) -> Refusal | None:
         """The known cause of this error, or None."""
         return next((one for one in Refusal if one in f"{self.code} {self.message}"), None)
+
+    @property
+    def is_absent(self) -> bool:
+        """Whether CCF reported that the requested record does not exist. Other 404 responses prove nothing."""
+        return self.status == HTTPStatus.NOT_FOUND and self.code not in (Refusal.FRONTEND_NOT_OPEN, _UNEXPLAINED)
 
     @property
     def earliest_created_at(self) -> int | None:
@@ -439,7 +448,7 @@ def _json(content: bytes) -> Any:
 def _refusal(request: str, status: int, body: Any) -> GovernanceError:
     error = body.get("error") if isinstance(body, dict) else None
     if not isinstance(error, dict):
-        return GovernanceError(request, status, "Unexplained", str(body or "empty answer"))
+        return GovernanceError(request, status, _UNEXPLAINED, str(body or "empty answer"))
     listed = error["details"] if isinstance(error.get("details"), list) else []
     details = [str(detail.get("message")) for detail in listed if isinstance(detail, dict)]
     return GovernanceError(request, status, str(error.get("code")), "; ".join([str(error.get("message")), *details]))

@@ -23,6 +23,12 @@ Object = dict[str, Any]
 FORWARD_TIMEOUT = 10.0
 _LONGEST_LINE = 4 * 1024 * 1024
 _LOG_LINE = re.compile(r"[EWI]\d{4} \d\d:\d\d:\d\d")
+_MISSING_OBJECT = re.compile(r'\(NotFound\): \S+ "[^"]+" not found')
+_MISSING_KIND = re.compile(
+    r"the server doesn't have a resource type|no matches for kind"
+    # kubectl still has the kind in its discovery cache.
+    r"|\(NotFound\): .*(could not find the requested resource|404 page not found)"
+)
 _LISTENING = re.compile(r"127\.0\.0\.1:(\d+)")
 
 
@@ -63,7 +69,13 @@ class Kubectl:
 
     async def get(self, kind: str, name: str, *options: str) -> Object | None:
         """Return an object, or None if it does not exist. Raises KubectlFailed for other errors."""
-        text = await self.run("get", kind, name, "--ignore-not-found", "--output", "json", *options)
+        try:
+            text = await self.run("get", kind, name, "--output", "json", *options)
+        except KubectlFailed as error:
+            # --ignore-not-found would also hide the 404 for a kind that is not served.
+            if _MISSING_OBJECT.search(str(error)):
+                return None
+            raise
         found: Object | None = json.loads(text) if text.strip() else None
         return found
 
@@ -194,7 +206,7 @@ def _admission_advice(output: str) -> str | None:
 def cluster_failure(error: KubectlFailed) -> Failure:
     """Convert a kubectl error into a Failure that suggests a fix."""
     output = str(error)
-    if "the server doesn't have a resource type" in output or "no matches for kind" in output:
+    if _MISSING_KIND.search(output):
         fix = "The operator's CRDs are missing. Install its Helm chart, or select another cluster with --context."
     elif (advice := _admission_advice(output)) is not None:
         fix = advice

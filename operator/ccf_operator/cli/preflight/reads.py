@@ -82,7 +82,11 @@ class Cluster:
 
     async def get(self, kind: str, namespace: str, name: str) -> Object | Refused | None:
         """Return an object, or None if it does not exist."""
-        return await self._json(namespace, "get", f"{kind}/{name}", "--ignore-not-found", "--output", "json") or None
+        try:
+            async with self._slots:
+                return await self.kubectl.within(namespace).get(kind, name)
+        except KubectlFailed as error:
+            return Refused(_REQUEST_DETAILS.sub("", str(error)))
 
     async def exists(self, kind: str, namespace: str, name: str) -> bool | Refused:
         """Return whether an object exists. kubectl requests a table row, which omits the `data` of a Secret."""

@@ -101,12 +101,12 @@ class Session:
             ) from error
 
     async def find(self, path: str) -> Any | None:
-        """Read an endpoint like `get`, but return None if CCF responds with 404."""
+        """Read an endpoint like `get`, but return None if CCF reports that the record does not exist."""
         try:
             return await self.get(path)
         except Failure as failure:
             cause = failure.__cause__
-            if isinstance(cause, GovernanceError) and cause.status == 404 and cause.code != Refusal.FRONTEND_NOT_OPEN:
+            if isinstance(cause, GovernanceError) and cause.is_absent:
                 return None
             raise
 

@@ -1,38 +1,56 @@
 # Alerts for CCF networks and the operator. Each alert links to its page in docs/runbooks.
 # The networks of `kubectl ccf drill` fail on purpose, so only CCFDrillLeftBehind selects them.
+#
+# An alert about a network or a backup survives a change of the operator's pod, and a gap of two minutes in the metrics:
+# - It drops the labels pod and instance before it looks back, so the new pod's value replaces the old pod's value.
+# - It compares after it looks back, so it resolves when the value changes. `or 0 * ...` gives a value to a healthy
+#   network that has no series for the cause.
+# - If it waits for only a minute, the gap alone could complete the wait. It therefore bridges a gap only if two
+#   scrapes more than 20 seconds apart showed the cause (`[10s]` and `offset 30s`). A short recovery stays quiet.
 groups:
   - name: ccf-networks
     rules:
       - alert: CCFQuorumSuspected
-        expr: ccf_network_quorum{verdict="Suspected", network!~"ccf-drill-[0-9a-f]{8}"} == 1
+        expr: >-
+          (min without (pod, instance) (ccf_network_quorum{verdict="Suspected", network!~"ccf-drill-[0-9a-f]{8}"})
+          or last_over_time(min without (pod, instance) (last_over_time(ccf_network_quorum{verdict="Suspected", network!~"ccf-drill-[0-9a-f]{8}"}[10s])
+          * ccf_network_quorum{verdict="Suspected"} offset 30s)[150s:10s])) == 1
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: The operator sees no quorum in network {{ $labels.namespace }}/{{ $labels.network }}. It cannot prove that the quorum is lost, so it has not started a recovery.
           runbook_url: docs/runbooks/quorum-suspected.md
       - alert: CCFQuorumLost
-        expr: ccf_network_quorum{verdict="Lost", network!~"ccf-drill-[0-9a-f]{8}"} == 1
+        expr: >-
+          (min without (pod, instance) (ccf_network_quorum{verdict="Lost", network!~"ccf-drill-[0-9a-f]{8}"})
+          or last_over_time(min without (pod, instance) (last_over_time(ccf_network_quorum{verdict="Lost", network!~"ccf-drill-[0-9a-f]{8}"}[10s])
+          * ccf_network_quorum{verdict="Lost"} offset 30s)[150s:10s])) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: Network {{ $labels.namespace }}/{{ $labels.network }} has permanently lost its quorum and is not serving clients.
           runbook_url: docs/runbooks/recovery-in-progress.md
       - alert: CCFNetworkBlocked
-        expr: ccf_network_phase{phase="Blocked", network!~"ccf-drill-[0-9a-f]{8}"} == 1
+        expr: >-
+          (min without (pod, instance) (ccf_network_phase{phase="Blocked", network!~"ccf-drill-[0-9a-f]{8}"})
+          or last_over_time(min without (pod, instance) (last_over_time(ccf_network_phase{phase="Blocked", network!~"ccf-drill-[0-9a-f]{8}"}[10s])
+          * ccf_network_phase{phase="Blocked"} offset 30s)[150s:10s])) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: Network {{ $labels.namespace }}/{{ $labels.network }} is blocked until an administrator acts. See its status.nextStep.
           runbook_url: docs/runbooks/network-blocked.md
       - alert: CCFMembersAwaited
-        expr: ccf_network_required_action{actor="Members", network!~"ccf-drill-[0-9a-f]{8}"} == 1
+        expr: last_over_time(min without (pod, instance) (ccf_network_required_action{actor="Members", network!~"ccf-drill-[0-9a-f]{8}"})[150s:10s]) == 1
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: Network {{ $labels.namespace }}/{{ $labels.network }} has been waiting for its members to act for more than an hour.
           runbook_url: docs/runbooks/awaiting-members.md
       - alert: CCFNoLossTolerated
-        expr: ccf_network_tolerated_volume_losses{network!~"ccf-drill-[0-9a-f]{8}"} <= 0 and on (namespace, network) ccf_network_nodes_wanted > 2
+        expr: >-
+          last_over_time(max without (pod, instance) (ccf_network_tolerated_volume_losses{network!~"ccf-drill-[0-9a-f]{8}"})[150s:10s]) <= 0
+          and on (namespace, network) last_over_time(min without (pod, instance) (ccf_network_nodes_wanted)[150s:10s]) > 2
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -42,9 +60,15 @@ groups:
         # This covers every reason that has no other alert. A network that has never opened has nothing to recover.
         # The result omits the reason, so that a change of the reason does not notify again.
         expr: >-
-          count by (namespace, network) (ccf_network_unrecoverable{reason!="NotOpenYet", reason!="LedgersDamaged",
+          (count by (namespace, network) (ccf_network_unrecoverable{reason!="NotOpenYet", reason!="LedgersDamaged",
           reason!~"VolumesMissing|ClaimsReplaced|VolumesTerminating|MachinesTerminating|LedgersIncomplete|LedgerNotOnVolume|LedgerUnchecked", network!~"ccf-drill-[0-9a-f]{8}"})
           unless on (namespace, network) ccf_network_phase{phase="Blocked"} == 1
+          or 0 * count by (namespace, network) (ccf_network_nodes_wanted)
+          or last_over_time((count by (namespace, network) (last_over_time(ccf_network_unrecoverable{reason!="NotOpenYet", reason!="LedgersDamaged",
+          reason!~"VolumesMissing|ClaimsReplaced|VolumesTerminating|MachinesTerminating|LedgersIncomplete|LedgerNotOnVolume|LedgerUnchecked", network!~"ccf-drill-[0-9a-f]{8}"}[10s])
+          and ccf_network_unrecoverable offset 30s)
+          unless on (namespace, network) ccf_network_phase{phase="Blocked"} == 1
+          or 0 * count by (namespace, network) (last_over_time(ccf_network_nodes_wanted[10s])))[150s:10s])) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -53,10 +77,13 @@ groups:
       - alert: CCFRecoveryAtRisk
         # Routine node replacements cause some of these reasons. CCFNetworkBlocked and CCFNoLossTolerated take precedence.
         expr: >-
+          last_over_time((
           count by (namespace, network) (ccf_network_unrecoverable{reason=~"VolumesMissing|ClaimsReplaced|VolumesTerminating|MachinesTerminating|LedgersIncomplete|LedgerNotOnVolume|LedgerUnchecked", network!~"ccf-drill-[0-9a-f]{8}"})
           unless on (namespace, network) ccf_network_phase{phase="Blocked"} == 1
           unless on (namespace, network)
           (ccf_network_tolerated_volume_losses <= 0 and on (namespace, network) ccf_network_nodes_wanted > 2)
+          or 0 * count by (namespace, network) (ccf_network_nodes_wanted)
+          )[150s:10s]) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
@@ -65,56 +92,62 @@ groups:
       - alert: CCFPlacementAtRisk
         # The second metric is 0 if the cluster allows nothing better and the spec does not require it.
         expr: >-
+          last_over_time((
           count by (namespace, network) (ccf_network_survives_loss{network!~"ccf-drill-[0-9a-f]{8}"} == 0
           and on (namespace, network, domain) ccf_network_survival_expected == 1)
+          or 0 * count by (namespace, network) (ccf_network_nodes_wanted)
+          )[150s:10s]) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: Network {{ $labels.namespace }}/{{ $labels.network }} loses its quorum if one Kubernetes node or one zone fails. See its FailureTolerant condition.
           runbook_url: docs/runbooks/placement-at-risk.md
       - alert: CCFPodsUnprotected
-        expr: ccf_network_condition{condition="EvictionProtected", status="false", network!~"ccf-drill-[0-9a-f]{8}"} == 1
+        expr: last_over_time(min without (pod, instance) (ccf_network_condition{condition="EvictionProtected", status="false", network!~"ccf-drill-[0-9a-f]{8}"})[150s:10s]) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: Network {{ $labels.namespace }}/{{ $labels.network }} has a serving pod that no PodDisruptionBudget protects. See its EvictionProtected condition.
           runbook_url: docs/runbooks/pods-unprotected.md
       - alert: CCFServiceUnavailable
-        expr: ccf_network_condition{condition="ServicesReady", status="false", network!~"ccf-drill-[0-9a-f]{8}"} == 1
+        expr: last_over_time(min without (pod, instance) (ccf_network_condition{condition="ServicesReady", status="false", network!~"ccf-drill-[0-9a-f]{8}"})[150s:10s]) == 1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: A Service of network {{ $labels.namespace }}/{{ $labels.network }} is missing or unusable, so clients or members may fail to connect. See its ServicesReady condition.
           runbook_url: docs/runbooks/service-unavailable.md
       - alert: CCFCertificatesExpiring
-        expr: ccf_network_condition{condition="CertificatesExpiring", status="true", network!~"ccf-drill-[0-9a-f]{8}"} == 1
+        expr: last_over_time(min without (pod, instance) (ccf_network_condition{condition="CertificatesExpiring", status="true", network!~"ccf-drill-[0-9a-f]{8}"})[150s:10s]) == 1
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: Certificates of network {{ $labels.namespace }}/{{ $labels.network }} expire soon or have expired.
           runbook_url: docs/runbooks/certificates-expiring.md
       - alert: CCFVolumeFilling
-        expr: ccf_network_condition{condition="VolumeFilling", status="true", network!~"ccf-drill-[0-9a-f]{8}"} == 1
+        expr: last_over_time(min without (pod, instance) (ccf_network_condition{condition="VolumeFilling", status="true", network!~"ccf-drill-[0-9a-f]{8}"})[150s:10s]) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: A volume of network {{ $labels.namespace }}/{{ $labels.network }} has less than 20% free space. Its CCF node exits when the volume is full.
           runbook_url: docs/runbooks/volume-filling.md
       - alert: CCFLedgerDamaged
-        expr: ccf_network_condition{condition="LedgersIntact", status="false", network!~"ccf-drill-[0-9a-f]{8}"} == 1
+        expr: last_over_time(min without (pod, instance) (ccf_network_condition{condition="LedgersIntact", status="false", network!~"ccf-drill-[0-9a-f]{8}"})[150s:10s]) == 1
         labels: {severity: warning}
         annotations:
           summary: A volume of network {{ $labels.namespace }}/{{ $labels.network }} holds a damaged ledger.
           runbook_url: docs/runbooks/ledger-damaged.md
       - alert: CCFLedgerNotSynced
-        expr: ccf_network_durability{reason="SyncFailing", network!~"ccf-drill-[0-9a-f]{8}"} == 1 or ccf_network_durability{reason="Unsupported", network!~"ccf-drill-[0-9a-f]{8}"} == 1
+        expr: >-
+          (min without (pod, instance) (ccf_network_durability{reason=~"SyncFailing|Unsupported", network!~"ccf-drill-[0-9a-f]{8}"})
+          or last_over_time(min without (pod, instance) (last_over_time(ccf_network_durability{reason=~"SyncFailing|Unsupported", network!~"ccf-drill-[0-9a-f]{8}"}[10s])
+          * ccf_network_durability{reason=~"SyncFailing|Unsupported"} offset 30s)[150s:10s])) == 1
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: A node of network {{ $labels.namespace }}/{{ $labels.network }} does not sync its ledger as the spec requests.
           runbook_url: docs/runbooks/ledger-not-synced.md
       - alert: CCFDiskSlow
-        expr: ccf_network_durability{reason="SlowDisk", network!~"ccf-drill-[0-9a-f]{8}"} == 1
+        expr: last_over_time(min without (pod, instance) (ccf_network_durability{reason="SlowDisk", network!~"ccf-drill-[0-9a-f]{8}"})[150s:10s]) == 1
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -123,14 +156,13 @@ groups:
       - alert: CCFDrillLeftBehind
         # Unlike `for: 1d`, the offset does not start again when the operator restarts.
         expr: >-
-          count by (namespace, network) (ccf_network_nodes_wanted{network=~"ccf-drill-[0-9a-f]{8}"})
+          count by (namespace, network) (last_over_time(ccf_network_nodes_wanted{network=~"ccf-drill-[0-9a-f]{8}"}[150s]))
           and on (namespace, network) count_over_time(ccf_network_nodes_wanted[1h] offset 1d)
         labels: {severity: warning}
         annotations:
           summary: "Network {{ $labels.namespace }}/{{ $labels.network }} of a drill has existed for a day. To delete it, run: kubectl ccf drill --clean-up -n {{ $labels.namespace }}"
           runbook_url: docs/runbooks/drill-left-behind.md
   # Only a network that should serve clients has ccf_network_outage, so these rules use it to exclude the others.
-  # They drop the labels of the operator's pod and look back two minutes, so that they survive a change of leader.
   - name: ccf-availability
     rules:
       - alert: CCFNetworkDown
@@ -147,7 +179,7 @@ groups:
           summary: Network {{ $labels.namespace }}/{{ $labels.network }} has been down for five minutes, or the operator cannot reach it. See its Ready condition.
           runbook_url: docs/runbooks/network-down.md
       - alert: CCFNodeMissing
-        expr: max by (namespace, network) (max_over_time(ccf_network_nodes_missing{network!~"ccf-drill-[0-9a-f]{8}"}[2m])) > 0
+        expr: max by (namespace, network) (max_over_time(ccf_network_nodes_missing{network!~"ccf-drill-[0-9a-f]{8}"}[150s])) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -156,8 +188,8 @@ groups:
       - alert: CCFAdministratorAwaited
         # CCFNetworkBlocked takes precedence.
         expr: >-
-          max by (namespace, network) (max_over_time(ccf_network_required_action{actor="Person"}[2m])) == 1
-          and on (namespace, network) last_over_time(ccf_network_outage{network!~"ccf-drill-[0-9a-f]{8}"}[2m])
+          max by (namespace, network) (max_over_time(ccf_network_required_action{actor="Person"}[150s])) == 1
+          and on (namespace, network) last_over_time(ccf_network_outage{network!~"ccf-drill-[0-9a-f]{8}"}[150s])
           unless on (namespace, network) ccf_network_phase{phase="Blocked"} == 1
         for: 15m
         labels: {severity: warning}
@@ -170,16 +202,16 @@ groups:
           changes((max by (namespace, network) (ccf_network_committed_view))[15m:15s])
           - (max by (namespace, network) (max_over_time(ccf_network_nodes_planned[15m]))
           - min by (namespace, network) (min_over_time(ccf_network_nodes_planned[15m]))) >= 4
-          and on (namespace, network) last_over_time(ccf_network_outage{network!~"ccf-drill-[0-9a-f]{8}"}[2m])
+          and on (namespace, network) last_over_time(ccf_network_outage{network!~"ccf-drill-[0-9a-f]{8}"}[150s])
         labels: {severity: warning}
         annotations:
           summary: Network {{ $labels.namespace }}/{{ $labels.network }} has had at least four unexpected elections in 15 minutes.
           runbook_url: docs/runbooks/network-unstable.md
       - alert: CCFFrequentReplacements
         expr: >-
-          min by (namespace, network) (last_over_time(ccf_network_failed_nodes_removed[2m]))
+          min by (namespace, network) (last_over_time(ccf_network_failed_nodes_removed[150s]))
           - min by (namespace, network) (min_over_time(ccf_network_failed_nodes_removed[6h])) >= 3
-          and on (namespace, network) last_over_time(ccf_network_outage{network!~"ccf-drill-[0-9a-f]{8}"}[2m])
+          and on (namespace, network) last_over_time(ccf_network_outage{network!~"ccf-drill-[0-9a-f]{8}"}[150s])
         labels: {severity: warning}
         annotations:
           summary: At least three nodes of network {{ $labels.namespace }}/{{ $labels.network }} have failed in six hours.
@@ -187,9 +219,9 @@ groups:
       - alert: CCFFrequentRecoveries
         # A restored or promoted network inherits its ledger's count, so the samples from before that are ignored.
         expr: >-
-          min by (namespace, network) (last_over_time(ccf_network_recoveries[2m]))
+          min by (namespace, network) (last_over_time(ccf_network_recoveries[150s]))
           - min_over_time((min by (namespace, network) (ccf_network_recoveries and ccf_network_outage))[6h:1m]) >= 2
-          and on (namespace, network) last_over_time(ccf_network_outage{network!~"ccf-drill-[0-9a-f]{8}"}[2m])
+          and on (namespace, network) last_over_time(ccf_network_outage{network!~"ccf-drill-[0-9a-f]{8}"}[150s])
         labels: {severity: warning}
         annotations:
           summary: Network {{ $labels.namespace }}/{{ $labels.network }} has been recovered at least twice in six hours.
@@ -204,7 +236,7 @@ groups:
           / max by (namespace, pod) (container_spec_memory_limit_bytes{container="ccf"} > 0
           or kube_pod_container_resource_limits{container="ccf", resource="memory"} > 0),
           "network", "$1", "pod", "(.+)-[^-]+-[0-9]+")) > 0.8
-          and on (namespace, network) last_over_time(ccf_network_outage{network!~"ccf-drill-[0-9a-f]{8}"}[2m])
+          and on (namespace, network) last_over_time(ccf_network_outage{network!~"ccf-drill-[0-9a-f]{8}"}[150s])
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -231,7 +263,9 @@ groups:
   - name: ccf-backups
     rules:
       - alert: CCFBackupFailing
-        expr: ccf_backup_schedule_failing{network!~"ccf-drill-[0-9a-f]{8}"} == 1 and on (namespace, schedule) ccf_backup_schedule_suspended == 0
+        expr: >-
+          last_over_time(min without (pod, instance) (ccf_backup_schedule_failing{network!~"ccf-drill-[0-9a-f]{8}"})[150s:10s]) == 1
+          and on (namespace, schedule) last_over_time(max without (pod, instance) (ccf_backup_schedule_suspended)[150s:10s]) == 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -239,21 +273,24 @@ groups:
           runbook_url: docs/runbooks/backup-failing.md
       - alert: CCFBackupOverdue
         # The operator computes the deadline from the schedule's own times. A suspended schedule has no deadline.
-        expr: ccf_backup_schedule_deadline_timestamp_seconds{network!~"ccf-drill-[0-9a-f]{8}"} < time()
+        expr: last_over_time(max without (pod, instance) (ccf_backup_schedule_deadline_timestamp_seconds{network!~"ccf-drill-[0-9a-f]{8}"})[150s:10s]) < time()
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: A backup of network {{ $labels.network }} is overdue. Schedule {{ $labels.namespace }}/{{ $labels.schedule }} has had no successful backup since one was due.
           runbook_url: docs/runbooks/backup-overdue.md
       - alert: CCFArchiveLagging
-        expr: ccf_archive_lag_seconds{network!~"ccf-drill-[0-9a-f]{8}"} > 120
+        expr: >-
+          (min without (pod, instance) (ccf_archive_lag_seconds{network!~"ccf-drill-[0-9a-f]{8}"} > bool 120)
+          or last_over_time(min without (pod, instance) ((last_over_time(ccf_archive_lag_seconds{network!~"ccf-drill-[0-9a-f]{8}"}[10s]) > bool 120)
+          * (ccf_archive_lag_seconds offset 30s > bool 120))[150s:10s])) == 1
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: Archive {{ $labels.namespace }}/{{ $labels.archive }} of network {{ $labels.network }} is more than two minutes behind on this site.
           runbook_url: docs/runbooks/archive-and-failover.md
       - alert: CCFArchiveFailing
-        expr: ccf_archive_failing{network!~"ccf-drill-[0-9a-f]{8}"} == 1
+        expr: last_over_time(min without (pod, instance) (ccf_archive_failing{network!~"ccf-drill-[0-9a-f]{8}"})[150s:10s]) == 1
         for: 15m
         labels: {severity: warning}
         annotations:

@@ -6,7 +6,7 @@ from ccf_operator.api.durability import Durability
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.spec import StandingApproval
 from ccf_operator.model.durations import Duration
-from unit.simulation import hang_history
+from unit.simulation import hang_history, unattended_search
 from unit.simulation.cloud import production_network
 from unit.simulation.kubernetes_model import Violation
 from unit.simulation.running_service import backups, run_for
@@ -29,7 +29,7 @@ def with_durability(durability):
 
 
 def lose_two_hosts(history, *, deleted=False):
-    """Two hosts stop for good. Their disks attach to other hosts."""
+    """Two hosts stop permanently. Their disks attach to other hosts."""
     for node in backups(history):
         host = history.cluster.pods[node.pod].machine
         history.cluster.power_off(host)
@@ -89,3 +89,8 @@ def test_approval_after_a_power_cut_advises_synchronous_writes():
     run_for(history, 200, pause=5)
     assert history.status.reason == Reason.APPROVAL_REQUIRED
     assert "set spec.storage.durability to Synchronous" in history.status.message
+
+
+def test_replaced_site_is_not_told_to_set_standby_if_it_is_set():
+    _, error = unattended_search.play(1067)
+    assert error is None

@@ -71,6 +71,8 @@ def _advise_replaced(context: ReadOnlyContext) -> Message:
     if not context.status.is_site or context.site.active_site in (context.site.site, UNNAMED_SITE):
         keep = Step("If the service runs elsewhere, leave this network stopped, or delete it.")
         return for_person(ActionKind.FIX_INPUTS, keep, take_back)
+    if context.spec.standby:
+        return optional(Step("This site becomes a standby after its nodes have terminated."), take_back)
     follow = commands_for(context).patch('{"spec": {"standby": true}}')
     stand_by = Step("To make this site a standby on new volumes, run:", follow)
     return for_person(ActionKind.FIX_INPUTS, stand_by, take_back, command=follow)

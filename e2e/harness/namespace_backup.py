@@ -19,14 +19,19 @@ class NamespaceBackup:
     claims: list[Object]
     objects: list[Object]
     disks: Path
+    hosts: dict[str, Object]
+    """The node affinity of each PVC's volume."""
 
     def restore(self, setting: Setting) -> None:
-        """Restore the disks onto new volumes, and then create the other objects."""
+        """Restore the disks onto new volumes, and then create the other objects.
+
+        Each disk returns to its Kubernetes node, so that a copied pod that is bound to that node can mount it.
+        """
         setting.faults.require_alone("binding a volume by its name")
         kubectl = setting.kubectl
         for claim in self.claims:
             name = claim["metadata"]["name"]
-            volume = _available_volume(kubectl, claim["spec"]["storageClassName"])
+            volume = _available_volume(kubectl, claim["spec"]["storageClassName"], self.hosts[name])
             kubectl.apply(claim | {"spec": claim["spec"] | {"volumeName": volume}})
             kubectl.run("wait", f"pvc/{name}", "--for=jsonpath={.status.phase}=Bound")
             _copy(self.disks / name, setting.faults.volume_path(kubectl, name))
@@ -39,7 +44,16 @@ def back_up_namespace(network: Network, directory: Path) -> NamespaceBackup:
     for volume in network.volumes():
         _copy(network.setting.faults.volume_path(kubectl, volume), directory / volume)
     objects = _export(kubectl, "secrets,configmaps,pods,services,ccfarchives,ccfnetworks")
-    return NamespaceBackup(_export(kubectl, "pvc"), objects, directory)
+    hosts = {
+        claim["metadata"]["name"]: _volume(kubectl, claim["spec"]["volumeName"])["spec"]["nodeAffinity"]
+        for claim in kubectl.list("persistentvolumeclaims")
+    }
+    return NamespaceBackup(_export(kubectl, "pvc"), objects, directory, hosts)
+
+
+def _volume(kubectl: Kubectl, name: str) -> Object:
+    volume: Object = json.loads(kubectl.run("get", "pv", name, "--output=json"))
+    return volume
 
 
 def _export(kubectl: Kubectl, kinds: str) -> list[Object]:
@@ -67,12 +81,14 @@ def _portable(original: Object) -> Object:
     return copy
 
 
-def _available_volume(kubectl: Kubectl, storage_class: str) -> str:
+def _available_volume(kubectl: Kubectl, storage_class: str, host: Object) -> str:
     volumes = json.loads(kubectl.run("get", "pv", "--output=json"))["items"]
     return next(
         str(volume["metadata"]["name"])
         for volume in volumes
-        if volume["status"]["phase"] == "Available" and volume["spec"]["storageClassName"] == storage_class
+        if volume["status"]["phase"] == "Available"
+        and volume["spec"]["storageClassName"] == storage_class
+        and volume["spec"]["nodeAffinity"] == host
     )
 
 

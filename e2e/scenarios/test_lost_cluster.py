@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from copy import deepcopy
 from dataclasses import replace
 
 import pytest
@@ -15,6 +16,8 @@ from e2e.harness.waiting import eventually
 from required_actions import required
 
 pytestmark = [pytest.mark.extended, pytest.mark.alone]
+
+COPIED_POD_EXIT_CODE = 12
 
 
 @pytest.fixture
@@ -81,7 +84,9 @@ def test_site_restored_without_its_bucket_keeps_its_ledger_when_the_bucket_retur
     old.crash()
 
     with new.bucket.outage():
+        new.operator.scale(0)
         backup.restore(new.network.setting)
+        check_copied_archivers_stop(new, backup)
         adopt(user)
         approve(user, reason="ArchiveUnreachable")
         approve(user)
@@ -98,6 +103,25 @@ def test_site_restored_without_its_bucket_keeps_its_ledger_when_the_bucket_retur
     assert new.network.running_pod_uids() == nodes
     assert new.network.missing() == [only_in_archive]
     check_original_stays_down(old, new)
+
+
+def check_copied_archivers_stop(site, backup):
+    """The copy exits without an operator. The operator then deletes it, and a copy without that check too."""
+    kubectl = site.network.kubectl
+    [copy] = [one for one in backup.objects if one["metadata"]["labels"].get("ccf.dev/helper") == "archiver"]
+    unchecked = deepcopy(copy)  # as release 0.5.0 created it
+    unchecked["metadata"]["name"] += "-old"
+    del unchecked["spec"]["containers"][0]["env"], unchecked["metadata"]["annotations"]["ccf.dev/original-pod-uid"]
+    kubectl.apply(unchecked)
+
+    def state_of(pod):
+        return kubectl.get("pods", pod["metadata"]["name"])["status"]["containerStatuses"][0]["state"]
+
+    ended = eventually("the copied archiver exits", lambda: state_of(copy).get("terminated"), within=90)
+    assert ended["exitCode"] == COPIED_POD_EXIT_CODE, ended
+    eventually("the copy without the check runs", lambda: state_of(unchecked).get("running"), within=90)
+    site.operator.scale(1)
+    eventually("the operator deletes both", lambda: not kubectl.list("pods", "ccf.dev/helper=archiver"), within=90)
 
 
 def write_and_archive(site):

@@ -56,6 +56,7 @@ from ccf_operator.contract.backup_report import BackupReport, Failure
 from ccf_operator.contract.scan_report import ScanReport
 from ccf_operator.model.names import STAGE_PORT
 from ccf_operator.runtime.json_log import say
+from ccf_operator.stage.copied_pod import exit_if_copied
 from ccf_operator.stage.node_files import BRIEF, NodeFiles
 from ccf_operator.stage.progress import serve_progress
 from ccf_operator.stage.surveying import Say
@@ -73,6 +74,7 @@ _OpenStore = Callable[..., BackupStore]
 
 def main(arguments: Sequence[str]) -> int:
     """Run the command in `arguments`, write its report, and return the exit code."""
+    exit_if_copied()
     parser = argparse.ArgumentParser(prog="python -m ccf_operator.backup", description=__doc__)
     commands = {"copy": _copy, "verify": _verify, "find": _find, "search": _search, "restore": _restore}
     commands |= dict.fromkeys(map(str, Task), _use_archive)

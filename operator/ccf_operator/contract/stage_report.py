@@ -54,6 +54,8 @@ class ExitCode(IntEnum):
     """A joining node requires a snapshot and could not get one."""
     NEWER_FORMAT = 11
     """A later release wrote the volume. Nothing on it was changed."""
+    COPIED_POD = 12
+    """The helper pod is a copy, and did nothing."""
 
 
 @dataclass(frozen=True)

@@ -38,7 +38,17 @@ async def create_helper_pod(gateway: Gateway, create: Create, manifest: Raw, pod
     """Create a helper pod with `create`, and return its result. Raises KubeError.
 
     `pods` is the network's `spec.pods`, or None if the pod has no network.
+
+    Only the call that creates a pod confirms it as the original, because an existing pod may be a copy. If the operator
+    stops in between, the pod never runs, and a later reconcile replaces it.
     """
+    outcome = await _create_with_class(gateway, create, manifest, pods)
+    if outcome == "created":
+        await gateway.confirm_original_pod(manifest["metadata"]["namespace"], manifest["metadata"]["name"])
+    return outcome
+
+
+async def _create_with_class(gateway: Gateway, create: Create, manifest: Raw, pods: Pods | None) -> str:
     namespace, wanted = manifest["metadata"]["namespace"], manifest["spec"].get("priorityClassName")
     limit_ranges = await _limit_ranges(gateway, namespace)
     chosen = wanted

@@ -59,6 +59,9 @@ def decide(observation: Observation) -> Plan:
     # Events of earlier reconciles are published before the new ones.
     records.publish_pending_events(draft)
 
+    # A restored network can wait long for a decision, so its copied pods are stopped before any step can return.
+    kubernetes_objects.stop_copied_pods(draft)
+
     # No decision may rely on a status that is older than the volumes, PVCs or running pods.
     is_outdated = False
     if not observation.deleting:

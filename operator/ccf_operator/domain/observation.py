@@ -199,6 +199,8 @@ class PodView:
     """Whether this is a node's pod without an init container. `stage` then shows the result of the staging pod."""
     is_gated: bool = False
     """Whether the pod has the operator's scheduling gate. Such a pod has never run."""
+    may_be_copy: bool = False
+    """Whether this helper pod is a copy, or was never confirmed as the original (`contract.original_pod`)."""
     has_lost_sandbox: bool = False
     """Whether the pod stays Pending because it lost its sandbox while starting. This does not prove termination."""
 

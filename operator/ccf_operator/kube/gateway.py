@@ -471,9 +471,18 @@ class Gateway(ApiRequests):
     async def remove_scheduling_gate(self, namespace: str, name: str, uid: str) -> Outcome:
         """Remove the operator's scheduling gate from the pod with this UID, and keep the others."""
         found = await self.get_pod(namespace, name)
-        gates = (found or {}).get("spec", {}).get("schedulingGates") or ()
-        others = [gate for gate in gates if gate["name"] != labels.SCHEDULING_GATE]
-        patch = {"metadata": {"uid": uid}, "spec": {"schedulingGates": others}}
+        patch = {"metadata": {"uid": uid}, "spec": {"schedulingGates": _other_gates(found or {})}}
+        return await self._patch_by_uid("Pod", namespace, name, uid, patch)
+
+    async def confirm_original_pod(self, namespace: str, name: str) -> Outcome:
+        """Annotate a helper pod that was just created with its UID, and remove its gate in the same write."""
+        if (found := await self.get_pod(namespace, name)) is None:
+            return Outcome.GONE
+        uid = found["metadata"]["uid"]
+        patch = {
+            "metadata": {"uid": uid, "annotations": {labels.ORIGINAL_UID: uid}},
+            "spec": {"schedulingGates": _other_gates(found)},
+        }
         return await self._patch_by_uid("Pod", namespace, name, uid, patch)
 
     async def remove_rights_finalizer(self, namespace: str, name: str, uid: str) -> Outcome:
@@ -577,6 +586,12 @@ class Gateway(ApiRequests):
 def _controller_uid(raw: Mapping[str, Any]) -> str | None:
     controller = controller_of(raw)
     return str(controller["uid"]) if controller is not None else None
+
+
+def _other_gates(pod: Raw) -> list[Raw]:
+    """Return the scheduling gates that other software has added to a pod."""
+    gates = pod.get("spec", {}).get("schedulingGates") or ()
+    return [gate for gate in gates if gate["name"] != labels.SCHEDULING_GATE]
 
 
 def _same_owner(manifest: Mapping[str, Any], existing: Mapping[str, Any]) -> bool:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Set
 from typing import Any
 
+from ccf_operator.contract.original_pod import POD_UID_VARIABLE, is_original
 from ccf_operator.model import labels
 from ccf_operator.model.names import NetworkRef
 
@@ -40,6 +41,15 @@ def made_for(raw: Mapping[str, Any]) -> str | None:
         return None
     uid = (metadata.get("annotations") or {}).get(labels.NETWORK_UID)
     return str(uid) if uid else None
+
+
+def may_be_copy(pod: Mapping[str, Any]) -> bool:
+    """Return whether a helper pod lacks the proof that it is the original, or shows that it is not."""
+    metadata, containers = pod["metadata"], (pod.get("spec") or {}).get("containers") or ()
+    if any(variable.get("name") == POD_UID_VARIABLE for one in containers for variable in one.get("env") or ()):
+        return not is_original(metadata["uid"], (metadata.get("annotations") or {}).get(labels.ORIGINAL_UID))
+    # A pod of release 0.5.0 or earlier has no proof. A tool may have pointed its owner at the restored CCFNetwork.
+    return made_for(pod) not in (None, owner_uid(pod))
 
 
 def spec_digest(raw: Mapping[str, Any]) -> str | None:

@@ -36,7 +36,7 @@ from ccf_operator.domain.observation import (
     staged_with,
 )
 from ccf_operator.domain.service_identity import IdentityView
-from ccf_operator.kube.ownership import controller_of, owner_uid, spec_digest
+from ccf_operator.kube.ownership import controller_of, may_be_copy, owner_uid, spec_digest
 from ccf_operator.model import labels
 from ccf_operator.model.pod_address import pod_address
 
@@ -137,10 +137,17 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
     Containers that a webhook injected are listed separately, so their state is never mistaken for that of the CCF node.
     """
     metadata, spec, status = raw["metadata"], raw.get("spec") or {}, raw.get("status") or {}
+    known_labels = pod_labels(metadata["name"], metadata.get("labels") or {})
+    is_unproven = labels.HELPER in known_labels and may_be_copy(raw)
+    if is_unproven:
+        status = {}  # No rule may take the exit or the restored report of a copy for the result of the task.
     scheduled = _condition(status, "PodScheduled")
     unschedulable = None
-    is_gated = any(gate.get("name") == labels.SCHEDULING_GATE for gate in spec.get("schedulingGates") or ())
-    if scheduled.get("status") == "False" and not spec.get("nodeName") and not is_gated:
+    gates = spec.get("schedulingGates") or ()
+    is_gated = any(gate.get("name") == labels.SCHEDULING_GATE for gate in gates)
+    # The condition keeps this reason after the last gate is removed, until the scheduler has tried the pod.
+    was_gated = scheduled.get("reason") == "SchedulingGated" and not gates
+    if scheduled.get("status") == "False" and not spec.get("nodeName") and not is_gated and not was_gated:
         unschedulable = scheduled.get("message") or scheduled.get("reason") or "Unschedulable"
     target = _condition(status, "DisruptionTarget")
     is_staging = any(one.get("name") == STAGE for one in spec.get("containers") or ())
@@ -154,7 +161,7 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
     return PodView(
         name=metadata["name"],
         uid=metadata["uid"],
-        labels=pod_labels(metadata["name"], metadata.get("labels") or {}),
+        labels=known_labels,
         finalizers=tuple(metadata.get("finalizers") or ()),
         deleting=metadata.get("deletionTimestamp") is not None,
         created_at=moment(metadata.get("creationTimestamp")) or _EPOCH,
@@ -198,6 +205,7 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
         is_staging=is_staging,
         follows_staging_pod=report is not None,
         is_gated=is_gated,
+        may_be_copy=is_unproven,
         has_lost_sandbox=spec.get("restartPolicy") == "Never" and _has_lost_sandbox(status),
     )
 

@@ -116,7 +116,11 @@ WHOLE_SCRUB = f"{GROUP}/whole-scrub"
 """Label on a node's scrubber that reads the ledger from its first entry."""
 
 SCHEDULING_GATE = f"{GROUP}/recorded"
-"""Scheduling gate that keeps a pod without an init container from running until the status records its UID."""
+"""Scheduling gate that keeps a pod from running until its UID is recorded: in the status for a node's pod without an
+init container, and in `ORIGINAL_UID` for a helper pod."""
+
+ORIGINAL_UID = f"{GROUP}/original-pod-uid"
+"""Annotation on a helper pod with the UID that it had when the operator created it (see `contract.original_pod`)."""
 
 POD_FINALIZER = f"{GROUP}/evidence"
 NETWORK_FINALIZER = f"{GROUP}/network"

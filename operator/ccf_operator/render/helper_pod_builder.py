@@ -14,6 +14,7 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.pod_settings import Pods
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.contract import layout
+from ccf_operator.contract.original_pod import ORIGINAL_UID_VARIABLE, POD_UID_VARIABLE
 from ccf_operator.domain.helper_pods.policy import SHARED_ROLES, Kind
 from ccf_operator.model import labels
 from ccf_operator.model.names import NetworkRef
@@ -57,7 +58,8 @@ def helper_pod(
 
     The pod runs on the Kubernetes node of the CCF node `alongside`, where that node's volume is attached. Without
     `alongside`, it runs wherever a CCF node could. `service_account` replaces the ServiceAccount of the nodes.
-    A staging pod counts as its node, so its `kind` is the node's role.
+    A staging pod counts as its node, so its `kind` is the node's role. Any other pod runs only after
+    `create_helper_pod` has confirmed it as the original.
 
     The helper pods of a confidential network are not attested, and run on any ordinary Kubernetes node. Its volumes are
     file shares, which several Kubernetes nodes can mount at once.
@@ -75,6 +77,12 @@ def helper_pod(
         "containers": [main],
         **_placement(spec, alongside),
     }
+    if isinstance(kind, Kind):
+        body["schedulingGates"] = [{"name": labels.SCHEDULING_GATE}]
+        main["env"] = [
+            _field_variable(POD_UID_VARIABLE, "metadata.uid"),
+            _field_variable(ORIGINAL_UID_VARIABLE, f"metadata.annotations['{labels.ORIGINAL_UID}']"),
+        ]
     if volumes:
         body["volumes"] = [{"name": volume.name, **volume.source} for volume in volumes]
         main["volumeMounts"] = [{"name": volume.name, **mount} for volume in volumes for mount in volume.mounts]
@@ -112,6 +120,10 @@ def fitted(
         long_ledger=LONG_LEDGER_LIMITS.items() <= container.get("resources", {}).get("limits", {}).items(),
     )
     return {**manifest, "spec": {**manifest["spec"], "containers": [{**container, "resources": resources}]}}
+
+
+def _field_variable(name: str, path: str) -> dict[str, Any]:
+    return {"name": name, "valueFrom": {"fieldRef": {"fieldPath": path}}}
 
 
 def _for_autoscaler(role: labels.Role, alongside: NodeRecord | None, *, uses_archive: bool) -> dict[str, str]:

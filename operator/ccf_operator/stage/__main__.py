@@ -35,6 +35,7 @@ from ccf_operator.model.stored_formats import NewerFormat
 from ccf_operator.model.txid import TxID
 from ccf_operator.runtime.json_log import say as _log
 from ccf_operator.stage.comparison import Changed, compare
+from ccf_operator.stage.copied_pod import exit_if_copied
 from ccf_operator.stage.joining import HistoryRequest, Receive
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.room import report_failure
@@ -53,6 +54,7 @@ SCRUB_NICENESS = 5
 
 def main(arguments: Sequence[str]) -> int:
     """Run the command and return its exit code. `survey` returns 1 if the ledger is damaged."""
+    exit_if_copied()
     others = {
         "survey": _survey,
         "scan": _scan,

@@ -131,6 +131,8 @@ class Kubelet:
 
     def _see(self, raw: Raw) -> None:
         uid = raw["metadata"]["uid"]
+        if raw["spec"].get("schedulingGates"):
+            return
         if uid not in self._tasks and (self.schedules or raw["spec"].get("nodeName")):
             self._tasks[uid] = asyncio.create_task(self._host(raw), name=f"pod {raw['metadata']['name']}")
         run = self.runs.get(raw["metadata"]["name"])

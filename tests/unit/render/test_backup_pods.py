@@ -65,7 +65,7 @@ def test_credentials_reach_the_copier_only_as_mounted_files() -> None:
     bucket = {"bucket": "backups", "endpoint": "https://s3.example", "credentialsSecretRef": {"name": "s3-keys"}}
     made = copier({"s3": bucket})
     [container] = made["spec"]["containers"]
-    assert "env" not in container
+    assert [list(one["valueFrom"]) for one in container["env"]] == [["fieldRef"]] * 2
     assert "envFrom" not in container
     order = copy_order(container["args"][container["args"].index("--order") + 1])
     assert (order.location.bucket, order.generation, order.backup) == ("backups", 3, "first")

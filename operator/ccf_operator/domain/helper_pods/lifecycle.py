@@ -68,7 +68,7 @@ def own_pod(observation: Observation, kind: Kind, name: str) -> PodView | None:
 
 
 def _must_delete(pod: PodView, wanted: WantedPod[object] | None, now: datetime, recovery: Recovery | None) -> bool:
-    if wanted is None or wanted.outdated:
+    if wanted is None or wanted.outdated or pod.may_be_copy:
         return True
     if wanted.keep or (kind := kind_of(pod)) is None or (retry_after := POLICIES[kind].retry_after) is None:
         return False

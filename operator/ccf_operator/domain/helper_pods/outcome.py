@@ -74,6 +74,8 @@ def classify(
     kind: Kind, pod: PodView, now: datetime, recovery: Recovery | None = None, ledger_bytes: int = 0
 ) -> Outcome:
     """Classify a helper pod by the policy of its kind. `ledger_bytes` extends a run deadline."""
+    if pod.may_be_copy:
+        return Outcome(State.PENDING)  # The task waits for a replacement, and misses no deadline.
     policy = POLICIES[kind]
     container = {"scanner": pod.scanner, "ccf": pod.ccf, None: pod.sender}[policy.container]
     running = container.running if policy.container is not None else pod.phase == "Running"

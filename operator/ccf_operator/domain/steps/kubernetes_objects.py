@@ -23,6 +23,7 @@ from ccf_operator.domain.effects import (
     Effect,
 )
 from ccf_operator.domain.governance.endpoint import governance_label_changes
+from ccf_operator.domain.helper_pods.copies import copied_pod_changes
 from ccf_operator.domain.membership.backfill import backfill_changes
 from ccf_operator.domain.membership.deleted_claims import claim_changes
 from ccf_operator.domain.membership.ledger_history import sender_changes
@@ -69,6 +70,11 @@ def update_announcements(draft: Draft, service: ServiceView) -> None:
     status.service.overlap_ended = is_overlap_over(status.service, draft.spec.service_identity, draft.now)
     status.recovery_token = start_recovery.next_recovery_token(status, draft.uid)
     status.join_failures = with_attested_code(draft)
+
+
+def stop_copied_pods(draft: Draft) -> None:
+    """Stop the helper pods that the operator did not create for this CCFNetwork."""
+    draft.add(*copied_pod_changes(draft.observation))
 
 
 def ensure_pods(draft: Draft) -> None:

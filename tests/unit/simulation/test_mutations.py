@@ -2396,6 +2396,24 @@ MUTATIONS = (
     ),
     Mutation(
         41,
+        "a copied helper pod works as the original",
+        "contract.original_pod.is_original",
+        lambda *_: True,
+        UnitTest(
+            "render.test_copied_pods",
+            "test_copy_exits_before_it_begins_its_task",
+            {"program": "backup", "metadata": {}},
+        ),
+    ),
+    Mutation(
+        41,
+        "a copied helper pod of an earlier release keeps running",
+        "domain.helper_pods.copies.copied_pod_changes",
+        lambda *_: (),
+        UnitTest("render.test_copied_pods", "test_copy_from_an_earlier_release_is_deleted", {"owner": "removed"}),
+    ),
+    Mutation(
+        41,
         "a lost original stops the service that has replaced it",
         "domain.archive.unclaimed.may_run_unclaimed",
         lambda *_: False,

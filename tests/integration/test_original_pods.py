@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import pytest
 
+from ccf_operator.controller.orphaned_pods import OrphanedPods
 from ccf_operator.controller.pod_creation import create_helper_pod
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.kube.parsing import pod_view
 from ccf_operator.model import labels
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.helper_pods import scanner_pod
+from integration.objects import until
 from unit.render import orders
 
 
@@ -38,3 +40,20 @@ async def test_existing_pod_is_never_confirmed(operator, namespace, manifest) ->
     await create_helper_pod(operator, operator.create, manifest, None)
     [pod] = await operator.list_pods(namespace, "bank")
     assert (pod_view(pod).is_gated, pod_view(pod).may_be_copy) == (True, True)
+
+
+async def test_pod_restored_without_its_network_is_stopped(operator, namespace, manifest) -> None:
+    del manifest["metadata"]["ownerReferences"], manifest["spec"]["schedulingGates"]
+    del manifest["spec"]["containers"][0]["env"]  # as release 0.5.0 created it
+    await operator.create(manifest)
+    [pod] = await operator.list_pods(namespace, "bank")
+
+    async def stopped():
+        return pod_view(await operator.get_pod(namespace, pod["metadata"]["name"])).has_deadline or None
+
+    orphans = OrphanedPods(operator)
+    orphans.on_pod(pod)
+    try:
+        await until("the pod is stopped", stopped)
+    finally:
+        await orphans.close()

@@ -3,6 +3,9 @@
 Normally, a network's loop releases every pod before it removes the finalizer of the CCFNetwork. However, an
 administrator can remove that finalizer manually, and a request to create a pod can arrive late. Garbage collection then
 deletes the pod, and this module releases it under the same conditions as in a normal deletion.
+
+It also stops helper pods that a backup tool has restored without an owner and without their CCFNetwork. Neither garbage
+collection nor a network's loop would stop those (see `domain.helper_pods.copies`).
 """
 
 from __future__ import annotations
@@ -16,10 +19,11 @@ from typing import Any
 
 from ccf_operator.controller.object_tasks import ObjectKey, ObjectTasks, PollingWorker
 from ccf_operator.domain.cluster.pod_release import outlives_its_claim
+from ccf_operator.domain.helper_pods.policy import kind_of
 from ccf_operator.domain.network_deletion import may_release
 from ccf_operator.kube.errors import Forbidden, NotServed
 from ccf_operator.kube.gateway import Gateway, Raw
-from ccf_operator.kube.ownership import network_name, owner_uid
+from ccf_operator.kube.ownership import controller_of, made_for, network_name, owner_uid
 from ccf_operator.kube.parsing import machine_view, persistent_volume_view, pod_view
 from ccf_operator.model import labels
 from ccf_operator.runtime import logs
@@ -34,6 +38,14 @@ time."""
 _log = logs.get(__name__)
 
 
+def _is_ownerless_helper(raw: Raw) -> bool:
+    """Return whether this is a helper pod of the operator that has no controller and was not yet stopped."""
+    if controller_of(raw) is not None or made_for(raw) is None:
+        return False
+    pod = pod_view(raw)
+    return kind_of(pod) is not None and not pod.has_deadline
+
+
 @dataclass
 class OrphanedPods:
     """Releases orphaned pods, with one task for each pod."""
@@ -44,15 +56,19 @@ class OrphanedPods:
     _unserved_since: float | None = None
 
     def on_pod(self, raw: Raw) -> None:
-        """Start a worker for a pod if it is terminating and has the operator's finalizer."""
+        """Start a worker for a pod if it is terminating and has the operator's finalizer, or is an ownerless helper."""
         metadata = raw["metadata"]
-        if metadata.get("deletionTimestamp") is None or labels.POD_FINALIZER not in (metadata.get("finalizers") or ()):
+        if metadata.get("deletionTimestamp") is not None and labels.POD_FINALIZER in (metadata.get("finalizers") or ()):
+            action, message = partial(self._release, ObjectKey.of(raw)), "failed to release orphaned pod"
+        elif _is_ownerless_helper(raw):
+            action, message = partial(self._stop, raw), "failed to stop orphaned helper pod"
+        else:
             return
         key = ObjectKey.of(raw)
         log = _log.bind(namespace=key.namespace, network=network_name(raw), node=key.name)
-        release, message = partial(self._release, key, log), "failed to release orphaned pod"
+        work = partial(action, log)
         # The fingerprint never changes, because no later event about the pod needs an extra reconcile.
-        self._pods.start_or_wake(key, lambda: PollingWorker(release, RETRY_DELAY, log, message), fingerprint=key.uid)
+        self._pods.start_or_wake(key, lambda: PollingWorker(work, RETRY_DELAY, log, message), fingerprint=key.uid)
 
     def network_gone(self, namespace: str, network: str) -> None:
         """Search for the pods that a deleted network has left behind."""
@@ -68,6 +84,12 @@ class OrphanedPods:
     async def _search(self, namespace: str, network: str) -> None:
         for raw in await self.gateway.list_pods(namespace, network):
             self.on_pod(raw)
+
+    async def _stop(self, raw: Raw, log: Any) -> None:
+        """Stop a helper pod unless its CCFNetwork exists. The pod stays, because it may protect a terminating PVC."""
+        if not await self._has_network(raw):
+            await self.gateway.expire_pod(*ObjectKey.of(raw))
+            log.warning("stopped helper pod whose CCFNetwork does not exist")
 
     async def _release(self, key: ObjectKey, log: Any) -> float | None:
         """Remove the finalizer if that is safe. Return the seconds until the next try, or None if no work is left."""

@@ -201,6 +201,9 @@ class Placement(StatusModel):
         default=False, description="Whether the operator accepts a worse place if the pod is not scheduled soon."
     )
     failed: bool = Field(default=False, description="Whether the node was stopped for that reason.")
+    host_wanted_at: Internal[Moment | None] = Field(
+        default=None, description="Time when this pod, or the one that it replaces, began to wait for a new host."
+    )
 
 
 class Silence(StatusModel):

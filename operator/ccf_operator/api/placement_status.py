@@ -44,6 +44,11 @@ class PlacementStatus(StatusModel):
     survives_zone_loss: bool | None = Field(
         default=None, description="Whether a quorum remains if any one zone is lost. Absent if unknown."
     )
+    best_zones: dict[str, int] = Field(
+        default_factory=dict,
+        description="Number of nodes in each zone when the network was last spread best. New nodes prefer these "
+        "zones even if they have no Kubernetes node. See `spec.pods.acceptedZones`.",
+    )
     rebalances_by_default: bool = Field(
         default=False,
         description="Whether the operator rebalances automatically if `spec.rollout.rebalance` is absent. It is false "

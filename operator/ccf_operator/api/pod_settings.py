@@ -255,6 +255,14 @@ class Pods(ApiModel):
         default=Spread.PREFERRED,
         description="Whether spreading the CCF nodes across zones is required or only preferred.",
     )
+    accepted_zones: int | None = Field(
+        default=None,
+        ge=1,
+        le=9,
+        description="Number of zones that is enough for a network that once ran in more. While the nodes run in at "
+        "least this many, the operator does not warn about the other zones or wait for them. If absent, it expects "
+        "the best spread that the network has had. Changing it replaces no node.",
+    )
 
     @field_validator("resources")
     @classmethod

@@ -46,7 +46,7 @@ _PVC_FIELDS = {"size", "storage_class_name", "access_mode"}
 _FOR_THE_OPERATOR = {
     "snapshots": {"keep", "time_interval"},
     "storage": {"scrub_interval", "retention"},
-    "pods": {"helper_resources"},
+    "pods": {"helper_resources", "accepted_zones"},
     "confidential": {"allow_virtual"},
 }
 """The nested fields that only the operator uses, or whose change replaces no node."""

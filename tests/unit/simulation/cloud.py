@@ -22,7 +22,7 @@ from unit.simulation.deferred_history import SNAPSHOT, ScrubbedHistory, Scrubbed
 from unit.simulation.kubernetes_model import STORAGE_CLASSES, Violation
 from unit.simulation.ledger_files import count_kept_files, count_present_files
 from unit.simulation.scenarios import has_winner, names
-from unit.simulation.zones import ZonedHistory, ZonedKubernetes
+from unit.simulation.zones import PREFERRED, ZonedHistory, ZonedKubernetes
 
 _KILLED_BY_REBOOT = 255
 _REPLICATED = 3
@@ -78,6 +78,7 @@ class CloudKubernetes(ZonedKubernetes):
         """How long after their creation the candidates on each PVC start."""
         self.transfers: dict[str, Transfer] = {}
         """The transfers of all joiners, by pod UID."""
+        self.autoscaler = None
         self._helper_hosts: dict[str, str] = {}
         self._helper_starts: dict[str, datetime] = {}
         self._now = None
@@ -115,7 +116,27 @@ class CloudKubernetes(ZonedKubernetes):
         if name not in self.removed:
             super().readmit_host(name)
 
+    def is_empty(self, host):
+        helpers = (self._helper_hosts.get(pod.uid) for pod in self.scanners.values() if pod.found is None)
+        return host not in {*(pod.machine for pod in self.pods_and_orphans()), *helpers}
+
     # The scheduler
+
+    def fits_new_host(self, pod, zone):
+        """Return whether the volume and the required terms of a pod allow a new host in a zone."""
+        claim = self.claims.get(pod.volume)
+        if claim is None or (claim.machine is not None and self.zone(claim.machine) != zone):
+            return False
+        host = self.add_host(zone)
+        fits = self._passes_filters(pod, self._terms[pod.uid], host)
+        del self.machines[host], self.labels[host]
+        return fits
+
+    def preferred_zones(self, pod):
+        terms = self._terms[pod.uid]["affinity"].get("nodeAffinity", {}).get(PREFERRED, ())
+        return [
+            zone for term in terms[:1] for it in term["preference"].get("matchExpressions", ()) for zone in it["values"]
+        ]
 
     def _hosts_for(self, claim):
         zone = self.zone(claim.machine) if claim.machine is not None else None
@@ -168,6 +189,8 @@ class CloudKubernetes(ZonedKubernetes):
             if volume not in self.claims or (not is_held and attachment.detached_at <= now):
                 del self.attachments[volume]
         super().tick(now)
+        if self.autoscaler is not None:
+            self.autoscaler.tick(self, now)
 
     def _is_held(self, volume, host):
         """A disk stays while a process writes to it, and on an unreachable host until that is declared lost."""

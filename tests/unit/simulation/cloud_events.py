@@ -9,6 +9,7 @@ from unit.simulation.cloud import try_to_drain
 from unit.simulation.events import Event, apply_events
 from unit.simulation.kubernetes_model import Violation
 from unit.simulation.power_events import UNSYNCED
+from unit.simulation.running_service import run_for
 
 DAY = 86400
 
@@ -160,6 +161,40 @@ def _approve_loss(history, pick, how):
         history.pass_time(10 * step)
 
 
+def change_pod_settings(history, **settings):
+    pods = type(history.spec.pods)(**{**history.spec.pods.model_dump(by_alias=True, exclude_defaults=True), **settings})
+    history.spec = history.spec.model_copy(update={"pods": pods})
+    history.cluster.settings = pods
+    history.generation += 1
+
+
+def _retire_host(history, pick, how):
+    """Drain a host and delete it. Only an autoscaler adds another."""
+    host = _host(history, pick)
+    if try_to_drain(history, host, 60) and host in history.cluster.hosts():
+        history.cluster.remove_host(host)
+
+
+def _reboot_drained_host(history, pick, how):
+    """A reboot daemon drains a host, restarts it and uncordons it."""
+    cluster, host = history.cluster, _host(history, pick)
+    if try_to_drain(history, host, 60):
+        cluster.power_off(host)
+        run_for(history, 20 * how)
+        cluster.power_on(host)
+    cluster.machines[host].cordoned = False
+
+
+def _lose_host(history, pick, how):
+    """A VM is deleted without notice. Only an autoscaler adds another."""
+    history.cluster.remove_host(_host(history, pick), unsynced=UNSYNCED)
+
+
+def _sell_out_zone(history, pick, how):
+    autoscaler = history.cluster.autoscaler
+    autoscaler.sold_out = {autoscaler.zones[pick % len(autoscaler.zones)]}
+
+
 def repair(history, **options):
     """Repair all faults, and provide the spare host that a rollout needs."""
     while len(history.cluster.hosts()) <= history.spec.nodes:
@@ -185,8 +220,17 @@ CLOUD = {
 }
 """The events that can happen at any time, and lose no data."""
 
+ON_DEMAND = {
+    "retire host": _retire_host,
+    "reboot drained host": _reboot_drained_host,
+    "lose host": _lose_host,
+    "sold-out zone": _sell_out_zone,
+}
+"""The events that need an autoscaler."""
+
 _HANDLERS = {
     **CLOUD,
+    **ON_DEMAND,
     "late primary after power cut": _outlive_power_cut,
     "approved loss": _approve_loss,
     "repair": lambda history, pick, how: repair(history, rounds=8, decides=True),

@@ -14,6 +14,7 @@ from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.spec import Retention
 from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
 from ccf_operator.domain.volumes.scrub_reasons import MIN_INTERVAL
+from unit.simulation.autoscaler import Autoscaler, check_spread_or_alert
 from unit.simulation.cloud import (
     CloudKubernetes,
     LongLedgerKubernetes,
@@ -21,9 +22,10 @@ from unit.simulation.cloud import (
     time_until_winner,
     with_leftover_volumes,
 )
-from unit.simulation.cloud_events import CLOUD, apply_cloud_events, repair
+from unit.simulation.cloud_events import CLOUD, ON_DEMAND, apply_cloud_events, change_pod_settings, repair
 from unit.simulation.events import EVENT_HANDLERS, HARMLESS, Event
 from unit.simulation.power_events import DISASTERS
+from unit.simulation.running_service import run_for
 from unit.simulation.scenarios import assert_healthy_without_loss, reconcile_until
 from unit.simulation.seeded_search import search_seeds, shrink
 
@@ -136,6 +138,30 @@ def loses_only_what_was_approved(history, sequence):
         assert history.status.next_step, (history.status.reason, history.status.message)
 
 
+def keeps_its_zones_or_alerts(history, sequence):
+    """An autoscaler provides the hosts. The first event only selects its kind, and the zone spread."""
+    variant, *events = sequence
+    history.cluster.autoscaler = Autoscaler(follows_preferences=bool(variant.pick % 2))
+    change_pod_settings(history, zoneSpread="Required" if variant.how % 2 else "Preferred")
+    _settle_with_autoscaler(history)
+    for event in events:
+        apply_cloud_events(history, [event])
+        _settle_with_autoscaler(history)
+        check_spread_or_alert(history)
+    history.check_nothing_is_lost()
+
+
+def _settle_with_autoscaler(history):
+    """Add no host, and wait until the autoscaler has removed the empty ones."""
+    history.heal()
+    for _ in range(20):
+        run_for(history, 100, pause=10)
+        if history.is_healthy() and len(history.cluster.hosts()) == history.spec.nodes:
+            return
+    is_blocked = history.cluster.autoscaler.sold_out and history.status.next_step
+    assert history.is_healthy() or is_blocked, history.status.message
+
+
 KINDS = {
     recovers_unattended: lambda random: [
         *_random_events(random, random.randrange(5), _MAINTENANCE, _AGEING),
@@ -144,6 +170,13 @@ KINDS = {
     ],
     recovers_when_repaired: lambda random: _around(random, _QUORUM_LOSSES, HARMLESS),
     loses_only_what_was_approved: _with_data_loss,
+    keeps_its_zones_or_alerts: lambda random: _random_events(
+        random,
+        random.randrange(2, 6),
+        ON_DEMAND,
+        ON_DEMAND,
+        ("replace nodes", "new image", "kill", "day", "reclaim host"),
+    ),
 }
 
 

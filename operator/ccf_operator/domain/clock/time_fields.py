@@ -85,6 +85,7 @@ TIME_FIELDS: Mapping[str, TimeRole] = {
     "Outdated.since": TimeRole.WAIT,
     "Paused.at": TimeRole.FIXED,
     "PendingEvent.at": TimeRole.FIXED,
+    "Placement.host_wanted_at": TimeRole.WAIT,
     "Promotion.claimed_at": TimeRole.WAIT,  # `steps.clock` also makes it too old to replace a new claim.
     "Promotion.fenced_at": TimeRole.FIXED,  # The claim pod rejects a future time.
     "ProposedSnapshot.at": TimeRole.WAIT,

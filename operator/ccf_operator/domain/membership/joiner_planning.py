@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 
-from ccf_operator.api.node_status import Backfill, Command, NodeRecord, StopReason
+from ccf_operator.api.node_status import Backfill, Command, NodeRecord, PodState, StopReason
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
@@ -18,12 +18,13 @@ from ccf_operator.domain.membership.ledger_history import history_for_joiner, is
 from ccf_operator.domain.nodes.image_refusals import may_start_joiner
 from ccf_operator.domain.nodes.join_interface import port_to_join_through
 from ccf_operator.domain.nodes.new_records import new_node, new_volume
+from ccf_operator.domain.nodes.outdated_pods import is_claim_unbound
 from ccf_operator.domain.nodes.published_names import published_host
 from ccf_operator.domain.placement.arrivals import TENTATIVE_SURGE_WAIT, Arrival, place_joiner
 from ccf_operator.domain.placement.departures import Outgoing
 from ccf_operator.domain.security_policy import has_usable_policy
 from ccf_operator.domain.spec_digests import pod_spec_digest
-from ccf_operator.domain.volumes.attachment import is_displaced, other_hosts, takes_joiner
+from ccf_operator.domain.volumes.attachment import awaits_reboot, is_any_host_free, is_displaced, other_hosts
 from ccf_operator.domain.volumes.disk_space import known_ledger_bytes
 from ccf_operator.domain.volumes.reuse import blank_volume, volume_to_retry, volumes_to_choose_from
 from ccf_operator.domain.volumes.scrub_reasons import lacks_snapshot_for_upgrade
@@ -95,6 +96,8 @@ def next_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> NewJoiner | 
     if volume is None:
         if any(_is_being_placed(record, context.now) for record in context.status.live_nodes()):
             return None
+        if _is_blank_volume_coming(context):
+            return None
         volume = blank_volume(context) or (again := volume_to_retry(context)) or new_volume(context)
     host, port = published_host(context.observation, target), port_to_join_through(context.status, target)
     joiner = new_node(context, volume, Command.JOIN, spec)
@@ -116,10 +119,18 @@ def next_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> NewJoiner | 
 
 def _time_to_move(context: ReadOnlyContext, volume: VolumeRecord, wanted: WantedJoiners) -> timedelta:
     """Return how long a joiner may stay unscheduled before the operator stops trying to move its volume."""
-    hosts = other_hosts(context.observation, volume).values()
-    if hosts and wanted.attempt is None and not any(it.schedulable and takes_joiner(context, it.name) for it in hosts):
+    hosts = other_hosts(context.observation, volume)
+    if awaits_reboot(context, volume) or (hosts and wanted.attempt is None and not is_any_host_free(context)):
         return NEW_HOST_WAIT
     return TENTATIVE_SURGE_WAIT if hosts and wanted.outgoing.candidates else PLACELESS
+
+
+def _is_blank_volume_coming(context: ReadOnlyContext) -> bool:
+    """Return whether a stopped joiner is about to release an unbound PVC, while its replacement has no host anyway."""
+    if context.status.attempt is not None or not context.observation.hosts or is_any_host_free(context):
+        return False
+    stopped = (it for it in context.status.live_nodes() if it.stop is not None and it.state is PodState.UNSCHEDULED)
+    return blank_volume(context) is None and any(is_claim_unbound(context, record.volume) for record in stopped)
 
 
 def _is_being_placed(record: NodeRecord, now: datetime) -> bool:

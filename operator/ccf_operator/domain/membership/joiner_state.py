@@ -12,6 +12,7 @@ from enum import Enum, auto
 
 from ccf_operator.api.node_status import Ended, NeverRan, NodeRecord, PodState, StopReason
 from ccf_operator.api.status import JoinFailures, NetworkStatus
+from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.failure_log import refused_attestation
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.context import ReadOnlyContext
@@ -45,8 +46,8 @@ from ccf_operator.domain.placement.topology import schedulable_hosts
 from ccf_operator.domain.quorum.eviction_protection import runs_in_pending_pod
 from ccf_operator.domain.quorum.node_verdict import has_all_nodes, is_working
 from ccf_operator.domain.quorum.service import ServiceView, is_pending
-from ccf_operator.domain.volumes.attachment import other_hosts, takes_joiner
-from ccf_operator.domain.volumes.reuse import free_volumes
+from ccf_operator.domain.volumes.attachment import awaits_reboot, other_hosts, takes_joiner
+from ccf_operator.domain.volumes.reuse import free_volumes, volumes_to_choose_from
 
 REATTACH_WAIT = timedelta(minutes=2)
 """How long a disk may take to attach to another Kubernetes node. A drain evicts the old node after three minutes."""
@@ -108,6 +109,8 @@ class JoinerState(Enum):
     """The pod lost its sandbox before CCF started. Its volume is not the cause."""
     NO_SPREAD_PLACE = auto()
     """The pod was not scheduled at the place that would spread the nodes best. The next joiner accepts a worse one."""
+    BETTER_VOLUME = auto()
+    """The pod waits for a host with an empty volume, and the host that may return has a volume with the ledger."""
     NO_PLACE = auto()
     """The pod is unschedulable because of its volume. The Kubernetes node with that volume may be full or gone."""
     NO_HOST_FOR_VOLUME = auto()
@@ -176,6 +179,7 @@ CONSEQUENCES: Mapping[JoinerState, Consequence] = {
     JoinerState.RUNNING: _NO_ACTION,
     JoinerState.INTERRUPTED: Consequence(StopReason.NOT_STARTED, "{why}", stop_without_primary=StopReason.NOT_STARTED),
     JoinerState.NO_SPREAD_PLACE: Consequence(StopReason.REPLACED),
+    JoinerState.BETTER_VOLUME: Consequence(StopReason.REPLACED),
     JoinerState.NO_PLACE: Consequence(
         StopReason.NOT_STARTED, "No Kubernetes node could run the pod with volume {volume}.", sets_volume_aside=True
     ),
@@ -266,6 +270,8 @@ def _judge_unstarted(context: ReadOnlyContext, record: NodeRecord) -> tuple[Join
         return JoinerState.STARTING, ""
     if was_start_interrupted(record, pod):
         return JoinerState.INTERRUPTED, START_INTERRUPTED
+    if (own := _better_volume(context, record)) is not None:
+        return JoinerState.BETTER_VOLUME, f"It can reuse volume {own.name} when Kubernetes node {own.machine} returns."
     if has_placement_failed(context, record):
         return JoinerState.NO_SPREAD_PLACE, "Its pod could not be scheduled where it would spread the nodes best."
     if _is_blocked_by_volume(context, record):
@@ -279,13 +285,26 @@ def _judge_unstarted(context: ReadOnlyContext, record: NodeRecord) -> tuple[Join
     return JoinerState.STARTING, ""
 
 
+def has_given_up_place(record: NodeRecord, state: JoinerState) -> bool:
+    """Return whether a joiner in this state shows that the zones of its tentative placement have no room."""
+    if state is JoinerState.NOT_MOVED and record.state is PodState.UNSCHEDULED and record.placement is not None:
+        return record.placement.tentative and record.placement.host_wanted_at is not None
+    return state is JoinerState.NO_SPREAD_PLACE
+
+
+def _better_volume(context: ReadOnlyContext, record: NodeRecord) -> VolumeRecord | None:
+    if record.state is not PodState.UNSCHEDULED or not is_claim_unbound(context, record.volume):
+        return None
+    return next((volume for volume in volumes_to_choose_from(context) if awaits_reboot(context, volume)), None)
+
+
 def _has_move_failed(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Return whether a volume still has a writer, or had to move and was not scheduled or attached in time."""
     is_moving = record.move_deadline is not None or _was_left_behind(context.status, record)
     if not is_moving or record.ended is not None or may_have_started(record, context.pod(record)):
         return found_active_writer(record)
     if record.state is PodState.UNSCHEDULED and record.move_deadline is not None:
-        return context.now > record.move_deadline or _misses_free_host(context, record)
+        return context.now > record.move_deadline or _is_held_back_by_volume(context, record)
     limit = min(REATTACH_WAIT, context.spec.recovery.start_deadline)
     return record.state is PodState.ATTACHING and context.now - (record.state_since or context.now) > limit
 
@@ -296,13 +315,16 @@ def _was_left_behind(status: NetworkStatus, record: NodeRecord) -> bool:
     return status.attempt is None and record.generation > 0 and opened_at is not None and record.planned_at < opened_at
 
 
-def _misses_free_host(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Return whether a node is missing, and only its replacement's volume keeps it from a free Kubernetes node."""
+def _is_held_back_by_volume(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a node is missing, and only its replacement's volume keeps it from a free or new host."""
     volume = context.status.volume(record.volume)
     if volume is None or has_all_nodes(context) or context.now - record.planned_at <= PLACELESS:
         return False
+    usable = {volume.machine, *other_hosts(context.observation, volume)}
+    if context.observation.hosts and usable.isdisjoint(host.name for host in context.observation.hosts):
+        return True  # The host was deleted instead of rebooted.
     free = {host.name for host in schedulable_hosts(context.observation) if takes_joiner(context, host.name)}
-    return bool(free) and free.isdisjoint({volume.machine, *other_hosts(context.observation, volume)})
+    return bool(free) and free.isdisjoint(usable)
 
 
 def _awaits_wrong_suffix(context: ReadOnlyContext, record: NodeRecord) -> bool:

@@ -6,10 +6,14 @@ it prefers. It does not reuse a volume in a crowded domain if a new volume can b
 The operator cannot see whether a zone has free capacity, or whether a new volume can be provisioned. A placement that
 could keep a pod from running is therefore tentative. If it fails, the next joiner tries the other zones, and the one
 after that takes any place that the spec allows.
+
+Nor can it see whether an autoscaler would add a Kubernetes node. Outside a recovery, the first try therefore asks for
+the zone that restores the spread even if no Kubernetes node is free there.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence, Set
 from dataclasses import dataclass, replace
 from datetime import timedelta
@@ -19,11 +23,13 @@ from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.observation import FINAL_PHASES, HostView
+from ccf_operator.domain.placement.best_zones import best_zones
 from ccf_operator.domain.placement.departures import Outgoing, cost_after
 from ccf_operator.domain.placement.layout import Cost, Layout
+from ccf_operator.domain.placement.topology import room_per_domain
 from ccf_operator.domain.quorum.node_verdict import has_all_nodes
 from ccf_operator.domain.quorum.quorum_loss import majority
-from ccf_operator.domain.volumes.attachment import other_hosts
+from ccf_operator.domain.volumes.attachment import awaits_reboot, other_hosts
 from ccf_operator.model.labels import ZONE
 
 TENTATIVE_WAIT = timedelta(seconds=30)
@@ -86,6 +92,17 @@ def place_joiner(
 
     `volumes` is in order of preference. There is no placement if the eligible Kubernetes nodes are unknown.
     """
+    if (own := next((volume for volume in volumes if awaits_reboot(context, volume)), None)) is not None:
+        return own, Placement()
+    volume, placement = _place(context, arrival, volumes)
+    if placement is not None and (before := _failed_record(context)) is not None and before.placement is not None:
+        placement.host_wanted_at = before.placement.host_wanted_at
+    return volume, placement
+
+
+def _place(
+    context: ReadOnlyContext, arrival: Arrival, volumes: Sequence[VolumeRecord]
+) -> tuple[VolumeRecord | None, Placement | None]:
     in_place = [volume for volume in volumes if volume.name not in arrival.displaced]
     first = next(iter(in_place), None)
     if not _are_hosts_known(context, arrival):
@@ -95,6 +112,8 @@ def place_joiner(
     full_zones, is_last_try = _earlier_failure(context)
     search = _Search(context, layout, arrival, staying, volumes, full_zones, is_last_try)
     options = [] if is_last_try else _options(search, avoided=full_zones)
+    if (on_new_host := _place_on_new_host(search, options, len(in_place))) is not None:
+        return on_new_host
     if not options:
         search = replace(search, is_last_try=True)
         options = _options(search, avoided=frozenset())
@@ -110,6 +129,50 @@ def place_joiner(
     if _is_scheduled_alone(search):
         placement = _with_preferred_zones(search, options, placement)
     return volume, placement
+
+
+def _place_on_new_host(
+    search: _Search, existing: Sequence[_Option], volumes_in_place: int
+) -> tuple[VolumeRecord | None, Placement] | None:
+    """Return a tentative place on a Kubernetes node that does not exist yet, if it beats the `existing` options."""
+    context, arrival = search.context, search.arrival
+    if arrival.is_recovery or _failed_record(context) is not None or not _is_scheduled_alone(search):
+        return None
+    if _reusing(existing):  # A mere preference is not worth a copy of the ledger.
+        return None
+    zones = best_zones(context).keys() | room_per_domain(context.observation, ZONE).keys()
+    if len(zones) < 2:
+        return None
+    new_hosts = [HostView(f"new host in {zone}", {ZONE: zone}) for zone in sorted(zones)]
+    # Of interchangeable hosts, the layout offers the last. A zone with a free host therefore gets no new one.
+    grown = Layout(replace(context.observation, hosts=(*new_hosts, *(context.observation.hosts or ()))))
+    options = [it for it in _options(replace(search, layout=grown, volumes=()), frozenset()) if it.host in new_hosts]
+    if existing:
+        depleted, reachable = _depleted_zones(search), _best(existing, arrival).cost[0]
+        options = [it for it in options if it.host.domain(ZONE) in depleted and it.cost[0] < reachable]
+    if not options:
+        return None
+    best = _best(options, arrival)
+    preferred = sorted(_equally_good_zones(options, best))
+    placement = Placement(zones=preferred, tentative=True, host_wanted_at=context.now)
+    if existing:
+        # The scheduler takes a free host without a wait. The preference helps if those have no capacity left.
+        fallback = _best(existing, arrival)
+        placement.uncounted = _uncounted_nodes(search, fallback)
+        placement.fallback_zones = _preferred_zones(existing, fallback)
+        return None, placement
+    placement.uncounted = _uncounted_nodes(search, best)
+    movable = (it for it in search.volumes if it.name in arrival.displaced and other_hosts(context.observation, it))
+    volume = next((it for it in movable if it.zone in preferred), None)
+    if volume is None and not _may_add_volume(context, arrival, len(search.staying), volumes_in_place):
+        return None
+    return volume, placement
+
+
+def _depleted_zones(search: _Search) -> set[str]:
+    """Return the zones that keep fewer nodes than they had when the network was spread best."""
+    kept = search.layout.hosts_of(it for it in search.staying if it.name not in search.arrival.outgoing.old)
+    return set(best_zones(search.context) - Counter(host.domain(ZONE) or "" for host in kept.values()))
 
 
 def _are_hosts_known(context: ReadOnlyContext, arrival: Arrival) -> bool:
@@ -182,13 +245,16 @@ def _earlier_failure(context: ReadOnlyContext) -> tuple[frozenset[str], bool]:
 
     It must after a second failure, or if the zones do not explain the first.
     """
-    for record in reversed(context.status.nodes):
-        if (before := record.placement) is not None and before.failed:
-            is_unexplained = (
-                not before.zones or record.state is PodState.NOT_CREATED or not context.claim(record.volume)
-            )
-            return frozenset(before.full_zones or before.zones), is_unexplained or bool(before.full_zones)
-    return frozenset(), False
+    record = _failed_record(context)
+    if record is None or (before := record.placement) is None:
+        return frozenset(), False
+    is_unexplained = not before.zones or record.state is PodState.NOT_CREATED or not context.claim(record.volume)
+    return frozenset(before.full_zones or before.zones), is_unexplained or bool(before.full_zones)
+
+
+def _failed_record(context: ReadOnlyContext) -> NodeRecord | None:
+    """Return the last joiner that was stopped because its tentative placement failed."""
+    return next((it for it in reversed(context.status.nodes) if it.placement and it.placement.failed), None)
 
 
 def _is_constrained(layout: Layout, arrival: Arrival) -> bool:
@@ -257,9 +323,13 @@ def _may_add_volume(context: ReadOnlyContext, arrival: Arrival, nodes: int, volu
 
 def _preferred_zones(options: Sequence[_Option], best: _Option) -> list[str]:
     """Return the zones that are as good as the best option's, or none if all zones are."""
-    zones = {option.host.domain(ZONE) for option in options}
-    good = {one.host.domain(ZONE) for one in options if (one.leaving, one.cost) == (best.leaving, best.cost)}
-    return sorted(filter(None, good)) if good != zones else []
+    good = _equally_good_zones(options, best)
+    return sorted(good) if any(option.host.domain(ZONE) not in good for option in options) else []
+
+
+def _equally_good_zones(options: Sequence[_Option], best: _Option) -> set[str]:
+    equals = (one for one in options if (one.leaving, one.cost) == (best.leaving, best.cost))
+    return {zone for one in equals if (zone := one.host.domain(ZONE))}
 
 
 def has_placement_failed(context: ReadOnlyContext, record: NodeRecord) -> bool:

@@ -15,6 +15,7 @@ from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.records import trusted_node_ids
 from ccf_operator.domain.observation import Observation
+from ccf_operator.domain.placement.best_zones import best_zones, has_narrowed
 from ccf_operator.domain.placement.spread import best_spread, critical_domains, nodes_per_domain
 from ccf_operator.domain.placement.topology import domain_of, schedulable_hosts
 from ccf_operator.domain.quorum.node_verdict import adds_fault_tolerance
@@ -23,6 +24,9 @@ from ccf_operator.domain.quorum.service import view_recorded_service
 from ccf_operator.model.labels import HOSTNAME, ZONE
 
 _KEYS = {FailureDomain.HOST: HOSTNAME, FailureDomain.ZONE: ZONE}
+
+_FEWEST_USEFUL_ZONES = 3
+"""No placement in fewer zones, or of fewer nodes, survives the loss of a zone."""
 
 
 @dataclass(frozen=True)
@@ -43,6 +47,8 @@ class Outlook:
 
     exposures: Mapping[FailureDomain, Exposure]
     unavailable: int
+    zones: Counter[str] | None
+    """The number of voting nodes in each zone, or None if the zone of any is unknown."""
 
     @property
     def improvable(self) -> FailureDomain | None:
@@ -63,7 +69,39 @@ def placement_outlook(context: ReadOnlyContext) -> Outlook | None:
     if not voters:
         return None
     exposures = {domain: _exposure(context.observation, voters, len(trusted), key) for domain, key in _KEYS.items()}
-    return Outlook(exposures, unavailable=len(trusted) - len(voters))
+    zones = nodes_per_domain(_place(context.observation, record, ZONE) for record in voters)
+    return Outlook(exposures, len(trusted) - len(voters), zones if zones.total() == len(voters) else None)
+
+
+def updated_best_zones(context: ReadOnlyContext, outlook: Outlook | None) -> dict[str, int]:
+    """Return the spread to remember. Only a complete network, without an extra node, can replace the record."""
+    if outlook is None or outlook.zones is None or outlook.zones.total() != context.spec.nodes:
+        return context.status.placement.best_zones
+    best = best_zones(context)
+    return dict(sorted((best if has_narrowed(context.spec, best, outlook.zones) else outlook.zones).items()))
+
+
+def lost_zones(context: ReadOnlyContext, outlook: Outlook) -> list[str]:
+    """Return the zones that a network at risk has lost nodes in, if it once ran in three or more."""
+    best = best_zones(context)
+    if outlook.zones is None or outlook.exposures[FailureDomain.ZONE].survives:
+        return []
+    if min(len(best), context.spec.nodes) < _FEWEST_USEFUL_ZONES:
+        return []
+    return sorted(best - outlook.zones) if has_narrowed(context.spec, best, outlook.zones) else []
+
+
+def is_survival_expected(context: ReadOnlyContext, outlook: Outlook, domain: FailureDomain) -> bool:
+    """Return whether the spec requires surviving the loss of one domain, or the cluster allows a placement that does.
+
+    A zone that the network has lost still counts as part of the cluster, until the spec accepts fewer zones.
+    """
+    exposure = outlook.exposures[domain]
+    if exposure.survives or exposure.movable or is_required(context.spec, domain):
+        return True
+    needed = domains_needed(context.spec.nodes)
+    has_enough_zones = needed is not None and len(best_zones(context)) >= needed
+    return domain is FailureDomain.ZONE and has_enough_zones and bool(lost_zones(context, outlook))
 
 
 def _exposure(observation: Observation, voters: Sequence[NodeRecord], nodes: int, key: str) -> Exposure:

@@ -18,7 +18,7 @@ from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.domain.archive.standby import followed_volumes
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.governance.certificates import certificate_ends
-from ccf_operator.domain.placement.outlook import is_required, placement_outlook
+from ccf_operator.domain.placement.outlook import is_survival_expected, placement_outlook
 from ccf_operator.domain.presentation.availability import count_missing_nodes, has_outage, should_serve
 from ccf_operator.domain.presentation.conditions import ConditionType
 from ccf_operator.domain.presentation.durability_summary import DurabilityReason
@@ -51,7 +51,8 @@ METRICS: Mapping[str, str] = {
     "ccf_network_survives_loss": "Whether a quorum remains after the loss of any one failure domain. The label domain "
     "is host or zone. Absent if unknown",
     "ccf_network_survival_expected": "Whether the spec requires the network to survive the loss of any one failure "
-    "domain, or the cluster allows a placement that does",
+    "domain, or the cluster allows a placement that does. A zone in which the network ran counts even if it has no "
+    "Kubernetes node now, unless spec.pods.acceptedZones accepts its loss",
     "ccf_network_committed_view": "View of the highest TxID that the operator has seen committed",
     "ccf_network_committed_seqno": "Sequence number of the highest TxID that the operator has seen committed",
     "ccf_network_committed_timestamp_seconds": "Unix time at which the operator saw the highest committed TxID",
@@ -173,7 +174,7 @@ def _survival(context: ReadOnlyContext) -> Iterator[Sample]:
         return
     for domain, exposure in outlook.exposures.items():
         if exposure.survives is not None:
-            expected = exposure.survives or bool(exposure.movable) or is_required(context.spec, domain)
+            expected = is_survival_expected(context, outlook, domain)
             yield _state("ccf_network_survives_loss", exposure.survives, domain=domain.lower())
             yield _state("ccf_network_survival_expected", expected, domain=domain.lower())
 

@@ -7,10 +7,11 @@ from enum import StrEnum
 from ccf_operator.api.confidential import FIXED_ZONE
 from ccf_operator.api.placement_status import FailureDomain
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.placement.outlook import Outlook, domains_needed, placement_outlook
+from ccf_operator.domain.placement.outlook import Outlook, domains_needed, is_required, lost_zones, placement_outlook
 from ccf_operator.domain.presentation.message import ConditionState, Message, Step, commands_for
 from ccf_operator.domain.rollout.rebalancing import is_rebalancing_wanted
 from ccf_operator.domain.sentences import join_sentences
+from ccf_operator.model.labels import ZONE
 
 
 class PlacementReason(StrEnum):
@@ -98,6 +99,20 @@ def _advise_on_cluster(context: ReadOnlyContext, outlook: Outlook, needed: int) 
     text = f"A network of {context.spec.nodes} nodes needs room {where}."
     if context.spec.is_confidential and outlook.exposures[FailureDomain.ZONE].survives is False:
         text += f" {ADD_VIRTUAL_NODES}"
+    if outlook.zones is not None and (lost := lost_zones(context, outlook)):
+        text += f" {_advise_on_lost_zones(context, lost, len(outlook.zones))}"
     if context.observation.hosts is None:
         text += " The operator cannot look for a better placement, because it may not watch Kubernetes nodes."
     return PlacementReason.TOO_FEW_HOSTS if lacks_hosts else PlacementReason.TOO_FEW_ZONES, Step(text)
+
+
+def _advise_on_lost_zones(context: ReadOnlyContext, lost: list[str], remaining: int) -> str:
+    settings = f"set spec.pods.acceptedZones to {remaining}"
+    if is_required(context.spec, FailureDomain.ZONE):
+        has_own = any(one.topology_key == ZONE for one in context.spec.pods.topology_spread_constraints)
+        relaxed = "whenUnsatisfiable of the zone constraint to ScheduleAnyway"
+        settings += f" and {relaxed if has_own else 'spec.pods.zoneSpread to Preferred'}"
+    return (
+        f"The network was spread better before. To restore that, add a Kubernetes node in zone {' and '.join(lost)}. "
+        f"To accept the current zones, {settings}, which replaces no node."
+    )

@@ -124,6 +124,8 @@ def _has_timed_out(context: ReadOnlyContext, record: NodeRecord) -> bool:
     running_since = record.unregistered_since or awaits_record_since(record)
     is_starting = record.state in _WAITING_STATES or runs_in_pending_pod(context, record)
     since = record.state_since if is_starting else running_since
+    if record.machine is None and record.placement is not None:
+        since = record.placement.host_wanted_at or since  # Giving up a zone does not restart the wait.
     return since is not None and context.now - since >= REPLACEMENT_TIMEOUT
 
 

@@ -10,7 +10,13 @@ from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.joiner_planning import WantedJoiners, next_joiner
-from ccf_operator.domain.membership.joiner_state import CONSEQUENCES, JoinerState, count_failure, judge_joiner
+from ccf_operator.domain.membership.joiner_state import (
+    CONSEQUENCES,
+    JoinerState,
+    count_failure,
+    has_given_up_place,
+    judge_joiner,
+)
 from ccf_operator.domain.membership.known_to_primary import (
     describe_unregistered,
     has_caught_up,
@@ -94,7 +100,7 @@ def stop_failed_joiners(draft: Draft, joiners: Iterable[NodeRecord], observed: S
                 )
         elif what.stop is not None or what.failure is not None:
             record.stop = what.stop
-            if state is JoinerState.NO_SPREAD_PLACE and record.placement is not None:
+            if has_given_up_place(record, state) and record.placement is not None:
                 record.placement.failed = True
             if what.failure is not None:
                 failure = what.failure.format(volume=record.volume, why=why)

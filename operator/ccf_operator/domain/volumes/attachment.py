@@ -8,7 +8,7 @@ from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.machines import is_cordoned, is_machine_available
 from ccf_operator.domain.observation import HostView, Observation
-from ccf_operator.domain.quorum.node_verdict import has_failed
+from ccf_operator.domain.quorum.node_verdict import has_all_nodes, has_failed
 from ccf_operator.model.labels import ZONE
 
 
@@ -48,6 +48,33 @@ def is_displaced(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
     if (last := volume.machine) is None:
         return False
     return not is_machine_available(machines, last) or is_cordoned(machines, last) or not takes_joiner(context, last)
+
+
+def is_any_host_free(context: ReadOnlyContext) -> bool:
+    """Return whether any Kubernetes node is known to accept a joiner."""
+    return any(host.schedulable and takes_joiner(context, host.name) for host in context.observation.hosts or ())
+
+
+def awaits_reboot(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
+    """Return whether a missing node's best chance is that the drained Kubernetes node of this volume returns.
+
+    Its replacement must already wait with the volume, because the scheduler takes any pending pod at that moment.
+    """
+    host = (context.observation.machines or {}).get(volume.machine or "")
+    if host is None or not host.cordoned or host.deleting or host.out_of_service:
+        return False
+    if context.status.attempt is not None or has_all_nodes(context) or is_any_host_free(context):
+        return False
+    is_eligible = any(one.name == volume.machine for one in context.observation.hosts or ())
+    others = (other for other in context.status.volumes if other.machine == volume.machine and other is not volume)
+    return is_eligible and held_volumes(context).isdisjoint(other.name for other in others)
+
+
+def has_no_host(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
+    """Return whether no Kubernetes node can attach a volume for a joiner, now or after a reboot."""
+    if not is_displaced(context, volume):
+        return False
+    return not other_hosts(context.observation, volume) and not awaits_reboot(context, volume)
 
 
 def _is_stopping_for_winner(context: ReadOnlyContext, record: NodeRecord) -> bool:

@@ -17,7 +17,7 @@ from ccf_operator.domain.cluster.newer_formats import newer_format
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.machines import is_machine_available
 from ccf_operator.domain.spec_digests import storage_digest
-from ccf_operator.domain.volumes.attachment import held_volumes, is_displaced, other_hosts
+from ccf_operator.domain.volumes.attachment import has_no_host, held_volumes, is_displaced
 from ccf_operator.domain.volumes.room import lacks_room
 
 MOVE_PAUSE = timedelta(minutes=10)
@@ -81,7 +81,7 @@ def _availability(context: ReadOnlyContext, volume: VolumeRecord) -> Availabilit
         return Availability.IN_USE
     if _is_unreachable(context.status.attempt, volume):
         return Availability.UNREACHABLE
-    if is_displaced(context, volume) and not other_hosts(context.observation, volume):
+    if has_no_host(context, volume):
         return Availability.NO_HOST
     if is_needed_by_recovery(context, volume):
         return Availability.NEEDED_BY_RECOVERY

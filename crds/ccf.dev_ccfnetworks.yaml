@@ -3349,6 +3349,14 @@ spec:
                     type: string
                     enum: *id009
                     default: Preferred
+                  acceptedZones:
+                    description: Number of zones that is enough for a network that once ran in more. While the nodes run in
+                      at least this many, the operator does not warn about the other zones or wait for them. If absent, it
+                      expects the best spread that the network has had. Changing it replaces no node.
+                    type: integer
+                    minimum: 1
+                    maximum: 9
+                    format: int32
                 x-kubernetes-validations:
                 - rule: (!has(self.volumeMounts) || self.volumeMounts.all(m, has(self.volumes) && self.volumes.exists(v, v.name
                     == m.name))) && (!has(self.sidecars) || self.sidecars.all(s, (!has(s.volumeMounts) || s.volumeMounts.all(m,
@@ -4186,6 +4194,10 @@ spec:
                         failed:
                           description: Internal.
                           type: boolean
+                        hostWantedAt:
+                          description: Internal.
+                          type: string
+                          format: date-time
                     machine:
                       type: object
                       properties:
@@ -5652,6 +5664,10 @@ spec:
                     type: boolean
                   survivesZoneLoss:
                     type: boolean
+                  bestZones:
+                    type: object
+                    additionalProperties:
+                      type: integer
                   rebalancesByDefault:
                     type: boolean
                   move:

@@ -96,7 +96,7 @@ def place_joiner(
         return own, Placement()
     volume, placement = _place(context, arrival, volumes)
     if placement is not None and (before := _failed_record(context)) is not None and before.placement is not None:
-        placement.host_wanted_at = before.placement.host_wanted_at
+        placement = placement.model_copy(update={"host_wanted_at": before.placement.host_wanted_at})
     return volume, placement
 
 

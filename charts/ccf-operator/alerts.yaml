@@ -228,6 +228,8 @@ groups:
           runbook_url: docs/runbooks/network-unstable.md
       - alert: CCFMemoryFilling
         # Unlike the working set, the RSS excludes the ledger's page cache, which the kernel can reclaim.
+        # The RSS includes pages that CCF has freed, but the working set cannot correct that: it still omits those
+        # pages after CCF has filled them again (CCF facts 14.9).
         # kube-prometheus-stack drops the kubelet's metric for the limit, but it includes kube-state-metrics.
         # A node's pod is named <network>-<UID prefix>-<counter>.
         expr: >-

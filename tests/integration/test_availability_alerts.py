@@ -231,3 +231,14 @@ def test_memory_warning_compares_the_rss_with_the_limit(scrapes, check, rss, lim
             scrapes.series[f"{metric},{labels}}}"] = dict.fromkeys(range(6), value)
     scrapes.expect(*alerts)
     check()
+
+
+def test_memory_warning_fires_although_the_working_set_omits_reused_pages(scrapes, check):
+    """The figures are those of a real node whose pages were all in use (CCF facts §14.9)."""
+    scrapes.add(measured(scenarios.opened()), 6)
+    usage = {'container_memory_rss{job="kubelet"': 483, 'container_memory_working_set_bytes{job="kubelet"': 123}
+    labels = f'namespace="prod",pod="{node_name("bank", "0a1b2c3d-4e5f", 12)}",container="{CCF}"'
+    for metric, value in (usage | {STATE_LIMIT: 512}).items():
+        scrapes.series[f"{metric},{labels}}}"] = dict.fromkeys(range(6), value)
+    scrapes.expect("CCFMemoryFilling")
+    check()

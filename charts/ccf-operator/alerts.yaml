@@ -66,7 +66,8 @@ groups:
           or 0 * count by (namespace, network) (ccf_network_nodes_wanted)
           or last_over_time((count by (namespace, network) (last_over_time(ccf_network_unrecoverable{reason!="NotOpenYet", reason!="LedgersDamaged",
           reason!~"VolumesMissing|ClaimsReplaced|VolumesTerminating|MachinesTerminating|LedgersIncomplete|LedgerNotOnVolume|LedgerUnchecked", network!~"ccf-drill-[0-9a-f]{8}"}[10s])
-          and ccf_network_unrecoverable offset 30s)
+          and on (namespace, network) ccf_network_unrecoverable{reason!="NotOpenYet", reason!="LedgersDamaged",
+          reason!~"VolumesMissing|ClaimsReplaced|VolumesTerminating|MachinesTerminating|LedgersIncomplete|LedgerNotOnVolume|LedgerUnchecked"} offset 30s)
           unless on (namespace, network) ccf_network_phase{phase="Blocked"} == 1
           or 0 * count by (namespace, network) (last_over_time(ccf_network_nodes_wanted[10s])))[150s:10s])) > 0
         for: 1m

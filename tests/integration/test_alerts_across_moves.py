@@ -162,8 +162,8 @@ def move(at: int, gap: int) -> tuple[range, ...]:
 def check(prometheus_programs, tmp_path):
     """A function that checks one alert. Each case has a timeline, and whether the alert fires at some times."""
 
-    def check(alert: str, cases: list[tuple[Timeline, Mapping[int, bool]]]) -> None:
-        cause, rule = CAUSES[alert], RULES[alert]
+    def check(alert: str, cases: list[tuple[Timeline, Mapping[int, bool]]], cause: Cause | None = None) -> None:
+        cause, rule = cause or CAUSES[alert], RULES[alert]
         labels = {"alertname": alert, "namespace": "prod", "network": cause.network, **cause.labels, **rule["labels"]}
         sample = {"labels": f'ALERTS{{alertstate="firing",{written(labels)}}}', "value": 1}
         tests = [
@@ -225,3 +225,22 @@ def test_cause_that_lasts_20_seconds_fires_no_alert_even_if_the_operator_moves_d
     timelines += [Timeline(move(end, gap), end, scrape) for gap in (GAP, 0, -MINUTE) for scrape in (10, SCRAPE, MINUTE)]
     timelines.append(Timeline(move(end, GAP), end, has_stale_markers=False))
     check(alert, [(timeline, during(START, 3 * GAP, False)) for timeline in timelines])
+
+
+@pytest.mark.parametrize(
+    ("alert", "first", "second", "fires"),
+    [
+        ("CCFNetworkUnrecoverable", "ClaimsTerminating", "NamespaceTerminating", True),
+        ("CCFNetworkUnrecoverable", "ClaimsTerminating", "VolumesMissing", False),
+        ("CCFRecoveryAtRisk", "VolumesMissing", "LedgerUnchecked", True),
+        ("CCFRecoveryAtRisk", "VolumesMissing", "ClaimsTerminating", False),
+    ],
+)
+def test_alert_follows_a_reason_that_changes_just_before_the_operator_moves(check, alert, first, second, fires):
+    change = CAUSES[alert].wait + MINUTE
+    series = {
+        f'ccf_network_unrecoverable{{reason="{first}"}}': (None, lambda seconds: 1 if seconds < change else None),
+        f'ccf_network_unrecoverable{{reason="{second}"}}': (None, lambda seconds: None if seconds < change else 1),
+    }
+    expected = {START + change - SCRAPE: True} | during(START + change, 2 * GAP, fires)
+    check(alert, [(Timeline(move(START + change + SCRAPE, GAP)), expected)], Cause(series, CAUSES[alert].wait))

@@ -74,6 +74,10 @@ class VolumeAnnotation(StatusModel):
         description="Whether the annotation describes the final state of the volume. This is the case if it was "
         "written when the network was deleted, or after the volume was scanned.",
     )
+    claim_uid: str | None = Field(
+        default=None,
+        description="UID of the PVC on which the ledger was written or found. A copy of that PVC may be empty.",
+    )
     network_deleted: bool | None = Field(
         default=None, description="Whether that CCFNetwork was deleted. A copy of a running network's PVC lacks this."
     )
@@ -94,6 +98,10 @@ class VolumeAnnotation(StatusModel):
     sightings: dict[str, Sighting] | None = Field(
         default=None, description="The latest sighting of each node of the network that has one, by node name."
     )
+
+    def is_copied_to(self, claim_uid: str) -> bool:
+        """Return whether the annotation was written for another PVC, so that this one may lack the ledger."""
+        return self.claim_uid not in (None, claim_uid)
 
 
 def read_annotation(text: str | None) -> VolumeAnnotation | None:

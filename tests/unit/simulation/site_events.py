@@ -14,7 +14,7 @@ from unit.simulation.kubernetes_model import IMAGES
 from unit.simulation.site_administrator import edit_spec, offers_failover
 from unit.simulation.site_history import Site, active_site
 from unit.simulation.site_invariants import ledgers_on
-from unit.simulation.site_objects import back_up, manifests_of, prepare_cluster, restore, restore_ledger
+from unit.simulation.site_objects import back_up, manifests_of, prepare_cluster, restore, restore_ledger, without_files
 from unit.simulation.two_sites import UNTIL_IDLE, TwoSites
 
 EAST = 0
@@ -224,6 +224,7 @@ class Source(IntEnum):
     ARCHIVE = 4
     CURRENT_DISKS = 5
     CHOSEN_BACKUP = 6
+    EMPTY_DISKS = 7
 
 
 def _original(sites: TwoSites) -> Site:
@@ -242,7 +243,9 @@ def _copy_cluster(sites: TwoSites, original: Site, source: Source) -> Site:
     backup = backups[-1] if backups and source is not Source.CURRENT_DISKS else back_up(original)
     administrator.vacate(site)
     prepare_cluster(site, original)
-    has_disks = source in (Source.OLDER_DISKS, Source.OLDER_DISKS_AND_STATUS, Source.CURRENT_DISKS)
+    if source is Source.EMPTY_DISKS:
+        backup = without_files(backup, *sorted(backup.volumes)[::2])
+    has_disks = source in (Source.OLDER_DISKS, Source.OLDER_DISKS_AND_STATUS, Source.CURRENT_DISKS, Source.EMPTY_DISKS)
     is_backup = source in (Source.BACKUP, Source.CHOSEN_BACKUP)
     restore(site, backup if has_disks else manifests_of(original), with_status=source is Source.OLDER_DISKS_AND_STATUS)
     sites.vacant = None

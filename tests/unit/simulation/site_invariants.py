@@ -76,6 +76,7 @@ def ledgers_on(volumes: dict[str, Volume]) -> list[Log]:
         read_lineage(volume.generations[number] for number in (*volume.lineages.get(last, ()), last)) or []
         for volume in volumes.values()
         for last in volume.generations
+        if volume.generations.keys() >= set(volume.lineages.get(last, ()))
     ]
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from copy import deepcopy
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from ccf_operator.api.restore_status import ARCHIVE_NAME, RestoredBackup
 from ccf_operator.api.spec import CCFNetworkSpec, Restore
@@ -31,6 +31,14 @@ class ClusterBackup:
 def back_up(site: Site) -> ClusterBackup:
     volumes = deepcopy(site.cluster.claims)
     return ClusterBackup(site.cluster.network_uid, manifests_of(site).spec, site.status, volumes, tuple(site.decisions))
+
+
+def without_files(backup: ClusterBackup, *volumes: str) -> ClusterBackup:
+    """Return what a file backup restores without pods: these PVCs, or all, keep only their metadata."""
+    claims = deepcopy(backup.volumes)
+    for name in volumes or claims:
+        claims[name].generations, claims[name].claimed, claims[name].staged = {}, {}, {}
+    return replace(backup, volumes=claims)
 
 
 def manifests_of(site: Site) -> ClusterBackup:

@@ -149,6 +149,10 @@ def _traffic(name: str, **parameters: Any) -> UnitTest:
     return UnitTest("simulation.test_hung_traffic", name, parameters)
 
 
+def _empty_volumes(name: str, **parameters: object) -> UnitTest:
+    return UnitTest("simulation.test_empty_volumes", name, parameters)
+
+
 def _signs_of_life(name: str, **parameters: object) -> UnitTest:
     return UnitTest("simulation.test_signs_of_life", name, parameters)
 
@@ -1026,6 +1030,20 @@ MUTATIONS = (
         "domain.recovery.older_volumes.is_provably_older",
         _return_false,
         UnitTest("simulation.test_older_volumes", "test_standing_approval_does_not_need_an_older_volume"),
+    ),
+    Mutation(
+        9,
+        "a copy of a final annotation replaces the scan",
+        "contract.volume_annotation.VolumeAnnotation.is_copied_to",
+        lambda _annotation, _claim_uid: False,
+        _empty_volumes("test_status_reports_the_empty_volume_and_the_commit_that_is_missing", is_final=True),
+    ),
+    Mutation(
+        9,
+        "an annotation counts as a ledger although the scan found none",
+        "domain.adoption.volume_scan.lacks_annotated_ledger",
+        lambda _observation, _claim: False,
+        _empty_volumes("test_without_an_archive_no_adoption_is_offered_and_ignoring_names_the_missing_commit"),
     ),
     Mutation(
         10,

@@ -283,7 +283,9 @@ def _orphaned_volume_choices(
         (command("adopt", "--volume", volume), f"Recovers the service that is stored on {volume}.")
         for volume in found.to_choose_from
     ]
-    adoptions = chosen or [(command("adopt"), "Recovers the previous network from these volumes.")]
+    adoptions = chosen
+    if not chosen and any(volume.service is not None for volume in found.volumes):
+        adoptions = [(command("adopt"), "Recovers the previous network from these volumes.")]
     return (
         *_if_possible(network, Action.ADOPT, *adoptions),
         (command("ignore"), f"Ignores these volumes permanently and {then}."),

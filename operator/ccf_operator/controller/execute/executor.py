@@ -454,7 +454,8 @@ class Executor:
             snapshot = await self.gateway.get_volume_snapshot(network.namespace, source.name)
             known.backup.name = source.name
             known.backup.created_at = volume_snapshot_view(snapshot).taken_at if snapshot is not None else None
-            annotation = write_annotation(known)
+        known.claim_uid = existing["metadata"]["uid"]
+        annotation = write_annotation(known)
         metadata = {"labels": {labels.NETWORK: network.name}, "annotations": {labels.VOLUME_ANNOTATION: annotation}}
         return str(await self.gateway.mark_claim(network.namespace, volume, existing["metadata"]["uid"], metadata))
 

@@ -7,7 +7,7 @@ starts a new service without that decision, because the volumes may hold the onl
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Container, Iterable, Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime
 
@@ -22,6 +22,7 @@ from ccf_operator.domain.adoption.restored_volume import backup_on, superseded_c
 from ccf_operator.domain.adoption.volume_scan import (
     describe_scan,
     is_scanned,
+    lacks_annotated_ledger,
     pods_possibly_running,
     scan_changes,
     scan_failure,
@@ -130,7 +131,7 @@ def updated_orphaned_volumes(context: ReadOnlyContext) -> OrphanedVolumes | None
     known = _previous_scans(context.status.orphaned_volumes)
     volumes = [_describe(context, claim, known.get(claim.uid)) for claim in claims]
     waits = pods_possibly_running(context.observation) or any(volume.being_read for volume in volumes)
-    possible = _possible_services(annotations_of(claims))
+    possible = _possible_services(annotations_of(claims), missing_ledgers(context))
     return OrphanedVolumes(
         token=None if waits else _token(context, claims),
         volumes=volumes,
@@ -177,20 +178,42 @@ def adopt_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ado
             raise RefusedDecision(
                 f"PVC {claim.name} may hold the newest ledger, but the operator cannot read it: {newer}"
             )
-    annotated = annotations_of(claims)
-    key = _select_service(annotated, decision)
+    annotated, missing = annotations_of(claims), missing_ledgers(context)
+    key = _select_service(annotated, missing, decision)
     adoption = adoption_of(context, decision.name, key, claims, annotated)
     recoveries = max(it.recovery_count for it in annotated.values() if it.service_key == key)
     possible_loss = _lost_later_services(context, key, recoveries) + _loss_of_unfinished_failover(claims, key)
+    rivals = [it for it in missing.values() if it.service_key != key and it.recovery_count >= recoveries]
+    possible_loss += describe_missing(context, rivals)
     adopted = adoption.adopted.model_copy(update={"possible_loss": possible_loss})
     adopted.copied_from = _original_of(context, adoption)
     counters = adoption.counters.model_copy()
     if context.uid in adopted.network_uids:  # Only the status was lost, so tokens of earlier attempts may still exist.
         counters.next_attempt = max(counters.next_attempt, recoveries + GAP)
-    volumes = ", ".join(sorted(name for name, known in annotated.items() if known.service_key == key))
+    volumes = ", ".join(sorted(name for name, it in annotated.items() if it.service_key == key and name not in missing))
     message = f"The operator will recover the service with public key {key[:16]}… from {volumes}."
-    message = join_sentences(message, *describe_backups(adopted.backups or {}))
+    if not volumes:
+        message = f"The operator will try to recover the service with public key {key[:16]}…."
+    message = join_sentences(
+        message, *describe_missing(context, missing.values()), *describe_backups(adopted.backups or {})
+    )
     return replace(adoption, adopted=adopted, counters=counters), message
+
+
+def missing_ledgers(context: ReadOnlyContext) -> dict[str, VolumeAnnotation]:
+    """Return the annotations of the orphaned volumes on which the scan did not find that ledger, by PVC name."""
+    return annotations_of(it for it in orphaned_claims(context) if lacks_annotated_ledger(context.observation, it))
+
+
+def describe_missing(context: ReadOnlyContext, missing: Collection[VolumeAnnotation]) -> list[str]:
+    """Return a sentence for each service of these annotations, with its highest known commit."""
+    sentences = []
+    for key in sorted({known.service_key or "" for known in missing}):
+        mark = annotated_high_water_mark(key, missing, context.now)
+        reached = f"committed transactions up to at least {mark.tx_id}" if mark is not None else "was open"
+        volumes = counted(sum(known.service_key == key for known in missing), "volume")
+        sentences.append(f"Service {key[:8]} {reached}, but its ledger is missing from {volumes}.")
+    return sentences
 
 
 def _original_of(context: ReadOnlyContext, adoption: AdoptVolumes) -> str | None:
@@ -281,6 +304,7 @@ def ignore_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ig
         if claims
         else "There are no PVCs to ignore."
     )
+    message = join_sentences(message, *describe_missing(context, missing_ledgers(context).values()))
     if context.status.outdated is not None:
         return ruling, message
     return ruling, f"{message} The operator will {step_after_ignoring(context)}."
@@ -340,11 +364,11 @@ def _node_volumes(annotated: dict[str, VolumeAnnotation]) -> dict[str, str]:
     return {k.node_id: name for name, k in annotated.items() if k.node_id is not None and named[k.node_id] == 1}
 
 
-def _possible_services(annotated: dict[str, VolumeAnnotation]) -> dict[str, str]:
+def _possible_services(annotated: dict[str, VolumeAnnotation], missing: Container[str]) -> dict[str, str]:
     """Return the key of each service that the administrator could want to recover, with one of its volumes.
 
     A service is left out only if a recovery has already replaced it. In that case, another service of the same network
-    has a higher recovery count.
+    has a higher recovery count, and its ledger is not `missing` from all of its volumes.
     """
     networks = defaultdict[str, set[str | None]](set)
     counts, volumes = dict[str, int](), dict[str, str]()
@@ -357,7 +381,12 @@ def _possible_services(annotated: dict[str, VolumeAnnotation]) -> dict[str, str]
     def follows(later: str, key: str) -> bool:
         return counts[later] > counts[key] and None not in networks[key] and networks[key] <= networks[later]
 
-    return {key: volume for key, volume in volumes.items() if not any(follows(later, key) for later in volumes)}
+    present = {known.service_key or "" for name, known in annotated.items() if name not in missing}
+
+    def is_replaced(key: str) -> bool:
+        return any(follows(later, key) for later in (present if key in present else volumes))
+
+    return {key: volume for key, volume in volumes.items() if not is_replaced(key)}
 
 
 def _check_decision(context: ReadOnlyContext, decision: DecisionView) -> None:
@@ -387,7 +416,7 @@ def _check_decision(context: ReadOnlyContext, decision: DecisionView) -> None:
         raise RefusedDecision(f"The token does not match the current orphaned volumes. The current token is {current}.")
 
 
-def _select_service(annotated: dict[str, VolumeAnnotation], decision: DecisionView) -> str:
+def _select_service(annotated: dict[str, VolumeAnnotation], missing: Container[str], decision: DecisionView) -> str:
     """Return the key of the service to recover: the one on the decision's volume, or else the only possible one."""
     if not annotated:
         raise RefusedDecision("None of the volumes is known to hold the ledger of a service that was opened.")
@@ -398,7 +427,7 @@ def _select_service(annotated: dict[str, VolumeAnnotation], decision: DecisionVi
                 f"Volume {decision.spec.volume} is not known to hold the ledger of a service that was opened."
             )
         return named.service_key
-    possible = _possible_services(annotated)
+    possible = _possible_services(annotated, missing)
     if len(possible) > 1:
         raise RefusedDecision(
             "The volumes belong to several services. Set the decision's spec.volume to a volume of the service to "
@@ -417,10 +446,12 @@ def _token(context: ReadOnlyContext, claims: list[ClaimView]) -> str:
 
 def _describe(context: ReadOnlyContext, claim: ClaimView, known: OrphanedVolume | None) -> OrphanedVolume:
     since, read = (known.reading_since if known is not None else None), scan_progress(context.observation, claim, known)
-    annotation, backup = annotation_on(claim), backup_on(context, claim)
+    annotation = annotation_on(claim)
+    ledger = None if lacks_annotated_ledger(context.observation, claim) else annotation
+    backup = backup_on(context, claim) if ledger is not None else None
     shows = [f"The volume holds {describe_backup(backup)}."] if backup is not None else []
     shows += [backup.warning] if backup is not None and backup.warning is not None else []
-    shows += _describe_annotation(annotation) if annotation is not None else ()
+    shows += _describe_annotation(annotation, is_confirmed=is_scanned(claim)) if annotation is not None else ()
     failure = None
     if is_scanned(claim):
         since = None
@@ -434,8 +465,8 @@ def _describe(context: ReadOnlyContext, claim: ClaimView, known: OrphanedVolume 
     return OrphanedVolume(
         name=claim.name,
         uid=claim.uid,
-        service=annotation.service_key if annotation is not None else None,
-        recovery_count=annotation.recovery_count if annotation is not None else None,
+        service=ledger.service_key if ledger is not None else None,
+        recovery_count=ledger.recovery_count if ledger is not None else None,
         backup=backup,
         shows=" ".join(shows),
         reading_since=since,
@@ -452,14 +483,15 @@ def _is_being_scanned(context: ReadOnlyContext, claim: ClaimView, known: Orphane
     )
 
 
-def _describe_annotation(annotation: VolumeAnnotation) -> Iterator[str]:
+def _describe_annotation(annotation: VolumeAnnotation, *, is_confirmed: bool) -> Iterator[str]:
     if alive := [name for name, sighting in (annotation.sightings or {}).items() if not sighting.ended]:
         yield (
             f"These nodes were still running after their Kubernetes nodes were declared lost: {', '.join(alive)}. "
             "Stop them or power off their hosts before you adopt the volume, or a recovery can fork the service."
         )
     lineage = "generation" if len(annotation.lineage) == 1 else "generations"
-    yield f"The volume has a ledger in {lineage} {', '.join(map(str, annotation.lineage))}."
+    subject = "The volume has" if is_confirmed else "The PVC's annotation records"
+    yield f"{subject} a ledger in {lineage} {', '.join(map(str, annotation.lineage))}."
     recoveries = counted(annotation.recovery_count, "time")
     yield f"It belongs to service {(annotation.service_key or '')[:8]}… (recovered {recoveries})."
     if annotation.configuration is not None:

@@ -1,7 +1,8 @@
 """Scans each orphaned volume that has no final annotation with a helper pod, and annotates its PVC with the result.
 
 A final annotation is known to describe the last state of the volume. An annotation is not final if the status was lost
-while nodes were running, because the members may have opened a later service since it was written.
+while nodes were running, because the members may have opened a later service since it was written. A backup tool can
+restore a PVC with its annotation but without its files, so a copy of a final annotation needs a scan too.
 """
 
 from __future__ import annotations
@@ -15,7 +16,6 @@ from ccf_operator.contract.scan_report import ScanReport, parse_report
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, write_annotation
 from ccf_operator.domain.cluster.newer_formats import newer_annotation, newer_format
-from ccf_operator.domain.cluster.used_numbers import GAP
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import AnnotateClaim, Effect, ScanVolume
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_changes, own_pod
@@ -33,6 +33,7 @@ from ccf_operator.domain.observation import (
     scanner_name,
 )
 from ccf_operator.domain.spec_digests import scanner_digest
+from ccf_operator.model.plurals import counted
 
 UNPLACED = timedelta(seconds=30)
 """How long a scanner may be unschedulable. Its volume may be bound to a Kubernetes node that no longer exists."""
@@ -64,7 +65,7 @@ def scan_changes(
             continue
         pod = _scanner(observation, claim)
         wanted.append(_wanted_scanner(observation, ScanVolume(volume=claim.name, claim_uid=claim.uid)))
-        if pod is not None and (found := _final_annotation(annotation_on(claim), pod)) is not None:
+        if pod is not None and (found := _final_annotation(claim, pod)) is not None:
             yield AnnotateClaim(volume=claim.name, uid=claim.uid, annotation=write_annotation(found))
     yield from helper_pod_changes(observation, wanted, Kind.SCANNER)
 
@@ -102,32 +103,42 @@ def describe_scan(read: StageProgress | None) -> str:
     return f"The operator is scanning the volume and has read {read.done / 2**20:.1f} of {read.total / 2**20:.1f} MiB."
 
 
-def _final_annotation(known: VolumeAnnotation | None, scanner: PodView) -> VolumeAnnotation | None:
-    """Return a final annotation from the PVC's annotation `known` and the scan result, or None if there is none yet.
+def _final_annotation(claim: ClaimView, scanner: PodView) -> VolumeAnnotation | None:
+    """Return a final annotation from the PVC's annotation and the scan result, or None if the scan confirms nothing.
 
-    If the scan found a later service, the scan result is used. Otherwise, `known` is kept because it has more detail.
-    For the same service, the recovery count comes from the scanned ledger, because someone may have edited the
-    annotation.
+    If the scan found a later service, the scan result is used. For the same service, the PVC's annotation is kept
+    because it has more detail, but the recovery count comes from the scanned ledger, because someone may have edited
+    the annotation. If the annotated ledger is missing, the annotation stays unchanged as evidence of what is missing.
     """
-    report = _report(scanner)
-    if report is None:
+    report, known = _report(scanner), annotation_on(claim)
+    found = report.annotation if report is not None else None
+    if found is None:
         return None
-    found = report.annotation
-    if known is not None and found is not None and found.service_key == known.service_key:
-        first = found.first_service_key or known.first_service_key
-        known = known.model_copy(update={"recovery_count": found.recovery_count, "first_service_key": first})
-    if known is not None and (found is None or found.recovery_count <= known.recovery_count):
-        unused = [known.lineage[-1] + 1, known.next_generation or 0]
-        # If the scan found nothing, the assigned generations are also unknown, so leave a gap.
-        unused.append(found.next_generation or 0 if found is not None else max(unused) + GAP)
-        return known.model_copy(update={"final": True, "next_generation": max(unused)})
-    return found.model_copy(update={"final": True}) if found is not None else None
+    confirmed = {"final": True, "claim_uid": claim.uid}
+    if known is None:
+        return found.model_copy(update=confirmed)
+    if found.service_key != known.service_key:
+        return found.model_copy(update=confirmed) if found.recovery_count > known.recovery_count else None
+    scanned = {
+        "recovery_count": found.recovery_count,
+        "first_service_key": found.first_service_key or known.first_service_key,
+        "next_generation": max(known.lineage[-1] + 1, known.next_generation or 0, found.next_generation or 0),
+    }
+    return known.model_copy(update=confirmed | scanned)
 
 
 def is_scanned(claim: ClaimView) -> bool:
-    """Return whether the PVC has a final annotation."""
+    """Return whether the PVC has a final annotation that was not copied from another PVC."""
     known = annotation_on(claim)
-    return known is not None and known.final
+    return known is not None and known.final and not known.is_copied_to(claim.uid)
+
+
+def lacks_annotated_ledger(observation: Observation, claim: ClaimView) -> bool:
+    """Return whether a finished scan did not find the ledger that the PVC's annotation describes."""
+    pod = _scanner(observation, claim)
+    if pod is None or _report(pod) is None or annotation_on(claim) is None:
+        return False
+    return _final_annotation(claim, pod) is None
 
 
 def scan_failure(
@@ -179,7 +190,7 @@ def _failure_to_progress(context: ReadOnlyContext, started_at: datetime, read: S
 def _failure_after_exit(
     context: ReadOnlyContext, claim: ClaimView, pod: PodView, ended: Terminated, since: datetime
 ) -> str | None:
-    if _final_annotation(annotation_on(claim), pod) is None:
+    if _final_annotation(claim, pod) is None:
         return _describe_empty_scan(pod, ended.message)
     if context.now - (ended.finished_at or since) > context.spec.recovery.start_deadline:
         return "The operator could not write the scan result to the PVC's annotation."
@@ -190,6 +201,11 @@ def _describe_empty_scan(scanner: PodView, message: str) -> str:
     report = _report(scanner)
     if report is None:
         return f"The scanner pod could not read the volume: {message[-200:]}"
+    if (found := report.annotation) is not None:
+        return (
+            "The volume has no ledger of the service in its annotation. The scan found only service "
+            f"{(found.service_key or '')[:8]}… (recovered {counted(found.recovery_count, 'time')})."
+        )
     return f"The volume has no ledger of a service that was opened: {' '.join(report.problems)}"
 
 

@@ -6,8 +6,10 @@ from collections.abc import Iterator
 
 from ccf_operator.api.site_status import UNNAMED_SITE, Absence, Promotion, SiteStatus
 from ccf_operator.domain.adoption.orphaned_volumes import annotated_high_water_mark, annotations_of
+from ccf_operator.domain.adoption.volume_scan import lacks_annotated_ledger
 from ccf_operator.domain.archive.takeover import local_volumes
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.observation import ClaimView, annotation_on
 from ccf_operator.model.txid import TxID
 
 _ABSENCES = {
@@ -70,18 +72,27 @@ def _archived_branch(service: str | None, end: TxID | None, *, kept: str) -> str
 
 def _local_branches(context: ReadOnlyContext, *, kept: str | None) -> Iterator[str]:
     """Name the latest services on this site's volumes. Before the claim, it is unknown which service is kept."""
-    claims = (claim for claim in context.observation.claims.values() if claim.uid not in context.status.ignored)
+    claims = [claim for claim in context.observation.claims.values() if claim.uid not in context.status.ignored]
     ledgers = annotations_of(claims).values()
+    originals = annotations_of(claim for claim in claims if not _may_be_empty(context, claim)).values()
     latest = max((ledger.recovery_count for ledger in ledgers), default=0)
     services = {ledger.service_key or "" for ledger in ledgers if ledger.recovery_count == latest}
     for service in sorted(services - {kept}):
         mark = annotated_high_water_mark(service, ledgers, context.now)
         end = f" up to at least {mark.tx_id}" if mark is not None else ""
         condition = "If the archive ends with another service, any" if kept is None else "Any"
+        is_present = any(ledger.service_key == service for ledger in originals)
+        subject = "The volumes here have" if is_present else "The annotations of the PVCs here record"
         yield (
-            f"The volumes here have service {service[:8]}{end}. {condition} transactions that only these volumes have "
+            f"{subject} service {service[:8]}{end}. {condition} transactions that only these volumes have "
             f"{'can be' if kept is None else 'are'} lost."
         )
+
+
+def _may_be_empty(context: ReadOnlyContext, claim: ClaimView) -> bool:
+    known = annotation_on(claim)
+    is_copy = known is not None and known.is_copied_to(claim.uid)
+    return is_copy or lacks_annotated_ledger(context.observation, claim)
 
 
 def _fork_risks(site: SiteStatus) -> Iterator[str]:

@@ -10,7 +10,12 @@ from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.restore_status import OrphanedVolumes, SearchResult
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.domain.adoption.orphaned_volumes import service_without_volumes, step_after_ignoring
+from ccf_operator.domain.adoption.orphaned_volumes import (
+    describe_missing,
+    missing_ledgers,
+    service_without_volumes,
+    step_after_ignoring,
+)
 from ccf_operator.domain.adoption.volume_scan import pods_possibly_running
 from ccf_operator.domain.backup_text import opening_warnings
 from ccf_operator.domain.context import ReadOnlyContext
@@ -197,7 +202,17 @@ def _advise_on_volumes(context: ReadOnlyContext, found: OrphanedVolumes) -> Mess
                 "that you can make."
             )
         )
-    return _offer_decisions(context, found, found.token)
+    return _offer_decisions(context, found, found.token).preceded_by(*_restore_missing_ledgers(context))
+
+
+def _restore_missing_ledgers(context: ReadOnlyContext) -> list[Step]:
+    if not (missing := describe_missing(context, missing_ledgers(context).values())):
+        return []
+    advice = (
+        "A file backup that is restored without pods leaves the PVCs empty. If you have snapshots of the disks, "
+        "restore those before you decide."
+    )
+    return [Step(join_sentences(*missing, advice))]
 
 
 def _offer_decisions(context: ReadOnlyContext, found: OrphanedVolumes, token: str) -> Message:

@@ -170,12 +170,12 @@ def test_scanner_of_an_earlier_operator_is_deleted_after_its_result_is_recorded(
     assert list(scan_changes(scanning(ended, 201).observation, [scanned])) == [DeletePod(pod=name, uid=ended.uid)]
 
 
-@pytest.mark.parametrize(("key", "count"), [("0" * 64, 0), ("f" * 64, 5)], ids=["the same service", "a later one"])
-def test_scanned_recovery_count_overrides_the_annotation_for_the_same_service(key: str, count: int) -> None:
+@pytest.mark.parametrize(("key", "counts"), [("0" * 64, [0]), ("f" * 64, [])], ids=["the same service", "a later one"])
+def test_scanned_recovery_count_overrides_the_annotation_for_the_same_service(key: str, counts: list[int]) -> None:
     written = {**ANNOTATION, "serviceKey": key, "recoveryCount": 5, "highWaterMark": "2.9"}
     annotated = replace(CLAIM, annotations={VOLUME_ANNOTATION: json.dumps(written)})
     ctx = scanning(scanner(exited_with({"annotation": ANNOTATION, "problems": []})), 200)
     changes = scan_changes(ctx.observation, [annotated])
-    [known] = [read_annotation(effect.annotation) for effect in changes if isinstance(effect, AnnotateClaim)]
-    assert known is not None
-    assert (known.recovery_count, known.service_key, known.high_water_mark) == (count, key, TxID(2, 9))
+    updates = [read_annotation(effect.annotation) for effect in changes if isinstance(effect, AnnotateClaim)]
+    found = [(known.recovery_count, known.service_key, known.high_water_mark) for known in updates if known]
+    assert found == [(count, key, TxID(2, 9)) for count in counts]

@@ -44,7 +44,7 @@ from ccf_operator.domain.membership.volume_user import with_volume_user
 from ccf_operator.domain.nodes.ledger_sources import primary_of
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.presentation.obstacles import explain_refusal
-from ccf_operator.kube.errors import Conflict, KubeError, NotFound, Unavailable
+from ccf_operator.kube.errors import Conflict, KubeError, NotFound, NotServed, Unavailable
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.parsing import moment, pod_view, volume_snapshot_view
 from ccf_operator.kube.refusal_reasons import reason_of
@@ -226,8 +226,12 @@ class Backups:
 
     async def _observe(self, raw: Raw, network: Raw | None, pods: tuple[PodView, ...]) -> BackupView:
         metadata, spec, snapshot = raw["metadata"], CCFBackupSpec.model_validate(raw["spec"]), None
+        is_snapshot_unknown = False
         if spec.destination.volume_snapshot is not None:
-            snapshot = await self.gateway.get_volume_snapshot(metadata["namespace"], metadata["name"])
+            try:
+                snapshot = await self.gateway.find(labels.VOLUME_SNAPSHOT_KIND, metadata["namespace"], metadata["name"])
+            except NotServed:
+                is_snapshot_unknown = True
         network_uid = network_ref(network).uid if network is not None else ""
         return BackupView(
             spec=spec,
@@ -251,6 +255,7 @@ class Backups:
             pods=pods,
             now=self.clock(),
             volume_snapshot=volume_snapshot_view(snapshot) if snapshot is not None else None,
+            is_snapshot_unknown=is_snapshot_unknown,
             verify_request=_verify_request(raw),
         )
 

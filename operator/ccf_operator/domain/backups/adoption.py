@@ -21,7 +21,7 @@ from ccf_operator.domain.backups.conditions import (
     set_incomplete,
 )
 from ccf_operator.domain.backups.origin import Origin
-from ccf_operator.domain.backups.plan import BackupPlan, BackupView, StartFinder, plan_backup_pod
+from ccf_operator.domain.backups.plan import SNAPSHOTS_NOT_SERVED, BackupPlan, BackupView, StartFinder, plan_backup_pod
 from ccf_operator.domain.backups.pod_reports import report_of
 from ccf_operator.domain.backups.sources import SERVING, find_obstacle
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod
@@ -106,7 +106,9 @@ def _search(view: BackupView, status: CCFBackupStatus) -> BackupPlan:
 
 def _search_snapshot(status: CCFBackupStatus, view: BackupView) -> None:
     snapshot, about = view.volume_snapshot, f"VolumeSnapshot {view.name}"
-    if snapshot is None:
+    if view.is_snapshot_unknown:
+        report = BackupReport(problem=SNAPSHOTS_NOT_SERVED)
+    elif snapshot is None:
         report = BackupReport(verified=False, problem=f"{about} does not exist.")
     elif not is_backup_snapshot(view, snapshot):
         report = BackupReport(verified=False, problem=f"{about} is not a backup of network {view.spec.network}.")

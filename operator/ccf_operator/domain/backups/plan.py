@@ -30,10 +30,15 @@ class BackupView:
     namespace: str = ""
     origin: Origin = Origin.NEW
     volume_snapshot: VolumeSnapshotView | None = None
+    is_snapshot_unknown: bool = False
+    """Whether the API server does not serve VolumeSnapshots, which does not show that this one is gone."""
     verify_request: str | None = None
     """The value of the annotation that requests a verification."""
     another_is_being_verified: bool = False
     """Whether a pod is currently verifying another backup of the same network."""
+
+
+SNAPSHOTS_NOT_SERVED = "The cluster does not serve VolumeSnapshots. Install their CRDs and their controller."
 
 
 @dataclass(frozen=True)

@@ -8,7 +8,13 @@ from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus, Verification
 from ccf_operator.contract.backup_report import BackupReport
 from ccf_operator.domain.backups.adoption import is_backup_snapshot, is_search_pending
 from ccf_operator.domain.backups.conditions import awaits_adoption, record_content, set_verified
-from ccf_operator.domain.backups.plan import BackupPlan, BackupView, StartVerifier, plan_backup_pod
+from ccf_operator.domain.backups.plan import (
+    SNAPSHOTS_NOT_SERVED,
+    BackupPlan,
+    BackupView,
+    StartVerifier,
+    plan_backup_pod,
+)
 from ccf_operator.domain.backups.pod_reports import report_of
 from ccf_operator.domain.backups.sources import SERVING
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod
@@ -116,6 +122,8 @@ def _damage(status: CCFBackupStatus, report: BackupReport) -> str | None:
 
 
 def _report_without_pod(view: BackupView) -> BackupReport | None:
+    if view.is_snapshot_unknown:
+        return BackupReport(problem=SNAPSHOTS_NOT_SERVED)
     snapshot = view.volume_snapshot
     exists = snapshot is not None and (
         is_backup_snapshot(view, snapshot) if view.status.is_adopted else snapshot.backup_uid == view.uid

@@ -143,6 +143,16 @@ def test_a_recreated_backup_takes_no_volume_snapshot(snapshot: VolumeSnapshotVie
     assert condition(step(plan, spec=TO_SNAPSHOT, volume_snapshot=SNAPSHOT, now=30)) == ("True", "Adopted")
 
 
+def test_recreated_backup_is_not_gone_while_volume_snapshots_are_not_served() -> None:
+    assert condition(step(spec=TO_SNAPSHOT, is_snapshot_unknown=True)) == ("False", "Adopting")
+
+
+def test_backup_is_not_damaged_while_volume_snapshots_are_not_served() -> None:
+    plan = verified(spec=TO_SNAPSHOT, volume_snapshot=SNAPSHOT)
+    unknown = step(plan, spec=TO_SNAPSHOT, verify_request="again", is_snapshot_unknown=True)
+    assert condition(unknown, BackupCondition.VERIFIED) != ("False", "Damaged")
+
+
 def test_an_adopted_volume_snapshot_is_verified_until_it_is_deleted() -> None:
     plan = verified(spec=TO_SNAPSHOT, volume_snapshot=SNAPSHOT)
     assert (plan.status.tx_id, plan.status.completed_at) == (TxID(2, 90), LAST_WEEK)

@@ -85,11 +85,12 @@ class OrphanedPods:
         for raw in await self.gateway.list_pods(namespace, network):
             self.on_pod(raw)
 
-    async def _stop(self, raw: Raw, log: Any) -> None:
+    async def _stop(self, raw: Raw, log: Any) -> float | None:
         """Stop a helper pod unless its CCFNetwork exists. The pod stays, because it may protect a terminating PVC."""
         if not await self._has_network(raw):
             await self.gateway.expire_pod(*ObjectKey.of(raw))
             log.warning("stopped helper pod whose CCFNetwork does not exist")
+        return None
 
     async def _release(self, key: ObjectKey, log: Any) -> float | None:
         """Remove the finalizer if that is safe. Return the seconds until the next try, or None if no work is left."""

@@ -56,6 +56,11 @@ def is_placement_alert_due(history):
 
 
 def check_spread_or_alert(history):
-    """Check a settled network that began in three zones."""
-    if history.spec.nodes == 3 and history.spread() != [1, 1, 1] and not is_placement_alert_due(history):
+    """Check a settled network of three nodes that began in three zones."""
+    if history.spread() == [1, 1, 1]:
+        return
+    autoscaler = history.cluster.autoscaler
+    if autoscaler.follows_preferences and not autoscaler.sold_out:
+        raise Violation(f"the nodes are spread as {history.spread()}, although every zone could get a host")
+    if not is_placement_alert_due(history):
         raise Violation(f"the nodes are spread as {history.spread()}, and no alert fires")

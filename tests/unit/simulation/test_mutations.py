@@ -2190,6 +2190,24 @@ MUTATIONS = (
     ),
     Mutation(
         29,
+        "a zone is forgotten with its last host",
+        "domain.placement.best_zones.has_narrowed",
+        lambda *_: False,
+        UnitTest(
+            "simulation.test_hosts_on_demand",
+            "test_sold_out_zone_is_given_up_and_alerts_until_the_advice_is_followed",
+            {"spread": "Preferred"},
+        ),
+    ),
+    Mutation(
+        29,
+        "a rebooted host gets a new volume",
+        "domain.volumes.attachment.awaits_reboot",
+        lambda *_: False,
+        UnitTest("simulation.test_hosts_on_demand", "test_rebooted_hosts_get_their_volumes_back", {"zones": "abc"}),
+    ),
+    Mutation(
+        29,
         "a rollout removes the oldest node, wherever the new one runs",
         "domain.placement.departures.best_to_replace",
         lambda _context, _trusted, outgoing: outgoing.candidates,

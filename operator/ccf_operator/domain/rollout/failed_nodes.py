@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from ccf_operator.api.node_status import AbsenceCause, NodeRecord
+from ccf_operator.api.node_status import AbsenceCause, NodeRecord, Placement
 from ccf_operator.ccf.governance.actions import remove_node
 from ccf_operator.ccf.governance.equivalence import canonical
 from ccf_operator.domain.context import ReadOnlyContext
@@ -22,6 +22,7 @@ from ccf_operator.domain.quorum.node_verdict import NodeVerdict, has_failed, has
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.rollout.revisions import ReplacementCause, replacement_cause
 from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long
+from ccf_operator.domain.volumes.attachment import is_any_host_free
 
 NO_ROOM_AFTER = timedelta(seconds=10)
 """How long a replacement must be unschedulable to show that the cluster lacks capacity for it."""
@@ -128,7 +129,9 @@ def joiner_without_room(context: ReadOnlyContext) -> NodeRecord | None:
         pod = context.pod(record)
         if pod is None or pod.machine is not None or not pod.unschedulable:
             continue
-        is_tentative = record.placement is not None and record.placement.tentative
-        if not is_tentative and context.now - record.planned_at >= NO_ROOM_AFTER:
+        placement = record.placement or Placement()
+        # Giving up the zone of a host that does not exist helps only if another host is free.
+        only_awaits_host = placement.host_wanted_at is not None and not is_any_host_free(context)
+        if (only_awaits_host or not placement.tentative) and context.now - record.planned_at >= NO_ROOM_AFTER:
             return record
     return None

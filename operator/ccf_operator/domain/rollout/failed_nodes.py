@@ -131,7 +131,12 @@ def joiner_without_room(context: ReadOnlyContext) -> NodeRecord | None:
             continue
         placement = record.placement or Placement()
         # Giving up the zone of a host that does not exist helps only if another host is free.
-        only_awaits_host = placement.host_wanted_at is not None and not is_any_host_free(context)
-        if (only_awaits_host or not placement.tentative) and context.now - record.planned_at >= NO_ROOM_AFTER:
+        if placement.host_wanted_at is not None and not is_any_host_free(context):
+            since = placement.host_wanted_at
+        elif placement.tentative:
+            continue
+        else:
+            since = record.planned_at
+        if context.now - since >= NO_ROOM_AFTER:
             return record
     return None

@@ -50,7 +50,8 @@ def test_history_keeps_a_replacement_during_a_vote():
 
 
 def test_history_counts_no_failure_while_a_joiner_waits_for_a_host():
-    steps = "hang", "until joiner", "run briefly", "outlast deadline"
+    """The first joiner gives up its zone, and the second misses its start deadline."""
+    steps = "hang", "until joiner", "run briefly", "outlast deadline", "outlast deadline"
     history, error = play(Script(Setup(operator_member=False, spare_hosts=0), event_sequence(*steps)))
     assert error is None
     assert history.counts["joiner recreated while it waits for a host"]

@@ -113,6 +113,7 @@ def _advise_on_lost_zones(context: ReadOnlyContext, lost: list[str], remaining: 
         relaxed = "whenUnsatisfiable of the zone constraint to ScheduleAnyway"
         settings += f" and {relaxed if has_own else 'spec.pods.zoneSpread to Preferred'}"
     return (
-        f"The network was spread better before. To restore that, add a Kubernetes node in zone {' and '.join(lost)}. "
+        "The network was spread better before. "
+        f"To restore that, add a Kubernetes node in zone {' and '.join(lost)}, or in a new zone. "
         f"To accept the current zones, {settings}, which replaces no node."
     )

@@ -123,6 +123,25 @@ def test_earlier_service_is_offered_and_its_approval_names_the_missing_later_one
     assert f"Service ffffffff committed transactions up to at least {last_commit}" in loss
 
 
+def test_adoption_waits_for_another_scan_if_the_finished_scanner_was_deleted():
+    site, empty, _ = restored(has_archive=False)
+    token = run(site, after=900).status.orphaned_volumes.token
+    site.cluster.scanners.clear()
+    site.decide(Action.ADOPT, token=token)
+    assert f"still scanning {empty.name}" in run(site).status.decisions[0].message
+
+
+def test_approval_names_the_later_service_of_a_volume_that_can_no_longer_be_scanned():
+    site, empty, last_commit = restored(3, has_archive=False, service_key="f" * 64, recovery_count=1)
+    (intact,) = set(site.status.orphaned_volumes.to_choose_from) - {empty.name}
+    site.cluster.scanners.clear()
+    site.cluster.declare_host_lost(empty.machine, deleted=True, lingers=False)
+    run(run(site), after=900)
+    decide(site, Action.ADOPT, volume=intact)
+    loss = " ".join(site.status.attempt.possible_loss)
+    assert f"Service ffffffff committed transactions up to at least {last_commit}" in loss
+
+
 def test_disk_that_is_older_than_its_annotation_is_not_reported_as_the_later_service():
     old, backup, _ = original(None)
     fence(old)

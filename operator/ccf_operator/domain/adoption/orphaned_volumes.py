@@ -183,7 +183,8 @@ def adopt_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ado
     adoption = adoption_of(context, decision.name, key, claims, annotated)
     recoveries = max(it.recovery_count for it in annotated.values() if it.service_key == key)
     possible_loss = _lost_later_services(context, key, recoveries) + _loss_of_unfinished_failover(claims, key)
-    rivals = [it for it in missing.values() if it.service_key != key and it.recovery_count >= recoveries]
+    unconfirmed = unconfirmed_ledgers(context).values()
+    rivals = [it for it in unconfirmed if it.service_key != key and it.recovery_count >= recoveries]
     possible_loss += describe_missing(context, rivals)
     adopted = adoption.adopted.model_copy(update={"possible_loss": possible_loss})
     adopted.copied_from = _original_of(context, adoption)
@@ -205,6 +206,11 @@ def missing_ledgers(context: ReadOnlyContext) -> dict[str, VolumeAnnotation]:
     return annotations_of(it for it in orphaned_claims(context) if lacks_annotated_ledger(context.observation, it))
 
 
+def unconfirmed_ledgers(context: ReadOnlyContext) -> dict[str, VolumeAnnotation]:
+    """Return the annotations that no scan has confirmed, by PVC name. An empty scan is forgotten with its pod."""
+    return annotations_of(it for it in orphaned_claims(context) if not is_scanned(it))
+
+
 def describe_missing(context: ReadOnlyContext, missing: Collection[VolumeAnnotation]) -> list[str]:
     """Return a sentence for each service of these annotations, with its highest known commit."""
     sentences = []
@@ -212,7 +218,7 @@ def describe_missing(context: ReadOnlyContext, missing: Collection[VolumeAnnotat
         mark = annotated_high_water_mark(key, missing, context.now)
         reached = f"committed transactions up to at least {mark.tx_id}" if mark is not None else "was open"
         volumes = counted(sum(known.service_key == key for known in missing), "volume")
-        sentences.append(f"Service {key[:8]} {reached}, but its ledger is missing from {volumes}.")
+        sentences.append(f"Service {key[:8]} {reached}, but its ledger was not found on {volumes}.")
     return sentences
 
 
@@ -446,8 +452,8 @@ def _token(context: ReadOnlyContext, claims: list[ClaimView]) -> str:
 
 def _describe(context: ReadOnlyContext, claim: ClaimView, known: OrphanedVolume | None) -> OrphanedVolume:
     since, read = (known.reading_since if known is not None else None), scan_progress(context.observation, claim, known)
-    annotation = annotation_on(claim)
-    ledger = None if lacks_annotated_ledger(context.observation, claim) else annotation
+    annotation, is_missing = annotation_on(claim), lacks_annotated_ledger(context.observation, claim)
+    ledger = None if is_missing else annotation
     backup = backup_on(context, claim) if ledger is not None else None
     shows = [f"The volume holds {describe_backup(backup)}."] if backup is not None else []
     shows += [backup.warning] if backup is not None and backup.warning is not None else []
@@ -462,6 +468,8 @@ def _describe(context: ReadOnlyContext, claim: ClaimView, known: OrphanedVolume 
         since = since or context.now
         failure = scan_failure(context, claim, since, read)
         shows.append(failure or describe_scan(read))
+        if is_missing:
+            since = None  # The scan is over. If its pod is deleted, the next scan gets the full time.
     return OrphanedVolume(
         name=claim.name,
         uid=claim.uid,

@@ -1046,6 +1046,13 @@ MUTATIONS = (
         _empty_volumes("test_without_an_archive_no_adoption_is_offered_and_ignoring_names_the_missing_commit"),
     ),
     Mutation(
+        9,
+        "a later service on a volume that cannot be scanned is no possible loss",
+        "domain.adoption.orphaned_volumes.unconfirmed_ledgers",
+        lambda _context: {},
+        _empty_volumes("test_approval_names_the_later_service_of_a_volume_that_can_no_longer_be_scanned"),
+    ),
+    Mutation(
         10,
         "a skipped candidate need not terminate",
         "domain.recovery.recovered_network.losers",

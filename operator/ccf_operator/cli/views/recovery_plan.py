@@ -32,10 +32,12 @@ from ccf_operator.cli.views.attempt_view import describe_progress, details
 from ccf_operator.domain.backup_text import describe_backups, restored_backups
 from ccf_operator.domain.decisions.preconditions import why_not_cancel_start, why_not_decide, why_not_name_nodes
 from ccf_operator.domain.nodes.signs_of_life import describe_signs_of_life, nodes_seen_alive
+from ccf_operator.domain.presentation.recovery_summary import EVERY_LEDGER_READ
 from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.quorum.quorum_loss import deciding_minority
 from ccf_operator.domain.recovery.older_volumes import volumes_without_candidate
 from ccf_operator.domain.recovery.ranking import best_candidate, recovered_candidates
+from ccf_operator.domain.recovery.standing_approval import has_read_every_ledger
 from ccf_operator.model import names
 from ccf_operator.model.command_lines import plugin_command, stopped_node_flags
 
@@ -269,6 +271,8 @@ def _mode(network: Network) -> str:
 def _without_approval(network: Network) -> str:
     if _mode(network) == RecoveryMode.MANUAL:
         return "In Manual mode, every recovery needs your approval."
+    if has_read_every_ledger(network.status):
+        return EVERY_LEDGER_READ
     return "Otherwise, it continues automatically when enough missing volumes or Kubernetes nodes return."
 
 

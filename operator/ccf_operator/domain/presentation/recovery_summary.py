@@ -39,10 +39,12 @@ from ccf_operator.domain.presentation.stopped_nodes_advice import advise_on_retu
 from ccf_operator.domain.quorum.quorum_loss import Deadlock
 from ccf_operator.domain.quorum.survivors import judge_deadlock
 from ccf_operator.domain.recovery.fencing import STOPPING
-from ccf_operator.domain.recovery.standing_approval import unread_archive
+from ccf_operator.domain.recovery.standing_approval import has_read_every_ledger, unread_archive
 from ccf_operator.domain.recovery.two_services import is_old_service_discarded
 from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapshots
 from ccf_operator.domain.sentences import join_sentences
+
+EVERY_LEDGER_READ = "The ledger of every node was read, so starting a stopped Kubernetes node recovers nothing more."
 
 
 def ending_nodes(context: ReadOnlyContext) -> Message:
@@ -197,6 +199,8 @@ def _offer_decisions(context: ReadOnlyContext) -> Message:
             return for_decision(Action.APPROVE, _approve(context, "To approve the recovery, run:"))
         case Reason.APPROVAL_REQUIRED:
             step = _approve(context, "To recover anyway and lose the transactions that may be missing, run:")
+            if has_read_every_ledger(context.status):
+                return for_decision(Action.APPROVE, Step(EVERY_LEDGER_READ), step)
             return for_decision(Action.APPROVE, *_repair_and_wait(context), step)
         case Reason.MAY_HAVE_OPENED:
             step = _approve(

@@ -22,6 +22,7 @@ from math import ceil
 from ccf_operator.api.attempt_status import ArchiveClaimState, Attempt, Candidate, CandidateResult, StandingCase
 from ccf_operator.api.node_status import NodeRecord, TerminationEvidence
 from ccf_operator.api.spec import RecoveryMode, StandingApproval
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import may_be_running
 from ccf_operator.domain.protection.write_check import lacks_ledger
@@ -137,6 +138,17 @@ def unverified_candidates(attempt: Attempt) -> list[Candidate]:
     """Return the candidates whose volumes are not known to hold an intact ledger of the service."""
     verified = (*recovered_candidates(attempt.candidates), *surpassed_candidates(attempt))
     return [candidate for candidate in attempt.candidates if candidate not in verified]
+
+
+def has_read_every_ledger(status: NetworkStatus) -> bool:
+    """Return whether every possible voter's ledger was verified, so that no returning volume can add to the result."""
+    attempt = status.attempt
+    if attempt is None or status.adopted is not None:  # Adopted volumes are copies, and later ones may exist.
+        return False
+    volumes = {candidate.volume for candidate in attempt.candidates}
+    voters = possible_voters(attempt)
+    has_all_volumes = bool(voters) and all(attempt.node_volumes.get(node) in volumes for node in voters)
+    return has_all_volumes and not unverified_candidates(attempt) and unread_archive(attempt) is None
 
 
 def _judge_unread_volumes(

@@ -3351,8 +3351,8 @@ spec:
                     default: Preferred
                   acceptedZones:
                     description: Number of zones that is enough for a network that once ran in more. While the nodes run in
-                      at least this many, the operator does not warn about the other zones or wait for them. If absent, it
-                      expects the best spread that the network has had. Changing it replaces no node.
+                      at least this many, the operator does not warn about the other zones or wait for them. It then forgets
+                      them, even if you remove this field later. Changing it replaces no node.
                     type: integer
                     minimum: 1
                     maximum: 9

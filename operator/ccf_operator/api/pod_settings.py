@@ -260,8 +260,8 @@ class Pods(ApiModel):
         ge=1,
         le=9,
         description="Number of zones that is enough for a network that once ran in more. While the nodes run in at "
-        "least this many, the operator does not warn about the other zones or wait for them. If absent, it expects "
-        "the best spread that the network has had. Changing it replaces no node.",
+        "least this many, the operator does not warn about the other zones or wait for them. It then forgets them, "
+        "even if you remove this field later. Changing it replaces no node.",
     )
 
     @field_validator("resources")

@@ -84,6 +84,15 @@ def test_sold_out_zone_is_given_up_and_alerts_until_the_advice_is_followed(sprea
     assert names(history) == before
 
 
+def test_advice_names_the_required_spread_that_still_keeps_the_alert():
+    history = autoscaled("Required", sold_out={"b"})
+    retire_host_in_zone_b(history)
+    change_pod_settings(history, acceptedZones=2)
+    run_for(history, 60)
+    assert is_placement_alert_due(history)
+    assert "set spec.pods.zoneSpread to Preferred" in advice(history)
+
+
 def test_lost_zone_is_reported_after_an_upgrade_and_restored_when_it_gets_a_host():
     history = autoscaled(sold_out={"b"})
     retire_host_in_zone_b(history)

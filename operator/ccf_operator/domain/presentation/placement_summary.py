@@ -101,6 +101,8 @@ def _advise_on_cluster(context: ReadOnlyContext, outlook: Outlook, needed: int) 
         text += f" {ADD_VIRTUAL_NODES}"
     if outlook.zones is not None and (lost := lost_zones(context, outlook)):
         text += f" {_advise_on_lost_zones(context, lost, len(outlook.zones))}"
+    elif not lacks_hosts and context.spec.pods.accepted_zones and is_required(context.spec, FailureDomain.ZONE):
+        text += f" To accept the current zones, also set {_relaxed_spread(context)}."
     if context.observation.hosts is None:
         text += " The operator cannot look for a better placement, because it may not watch Kubernetes nodes."
     return PlacementReason.TOO_FEW_HOSTS if lacks_hosts else PlacementReason.TOO_FEW_ZONES, Step(text)
@@ -109,11 +111,15 @@ def _advise_on_cluster(context: ReadOnlyContext, outlook: Outlook, needed: int) 
 def _advise_on_lost_zones(context: ReadOnlyContext, lost: list[str], remaining: int) -> str:
     settings = f"set spec.pods.acceptedZones to {remaining}"
     if is_required(context.spec, FailureDomain.ZONE):
-        has_own = any(one.topology_key == ZONE for one in context.spec.pods.topology_spread_constraints)
-        relaxed = "whenUnsatisfiable of the zone constraint to ScheduleAnyway"
-        settings += f" and {relaxed if has_own else 'spec.pods.zoneSpread to Preferred'}"
+        settings += f" and {_relaxed_spread(context)}"
     return (
         "The network was spread better before. "
         f"To restore that, add a Kubernetes node in zone {' and '.join(lost)}, or in a new zone. "
         f"To accept the current zones, {settings}, which replaces no node."
     )
+
+
+def _relaxed_spread(context: ReadOnlyContext) -> str:
+    if any(one.topology_key == ZONE for one in context.spec.pods.topology_spread_constraints):
+        return "whenUnsatisfiable of the zone constraint to ScheduleAnyway"
+    return "spec.pods.zoneSpread to Preferred"

@@ -21,6 +21,7 @@ KEPT = """
     historicalCacheSoftLimit logLevel logFormat pods.resources pods.helperResources pods.nodeSelector pods.tolerations
     pods.serviceAccountName pods.runAsUser pods.userAssignment pods.seLinuxOptions pods.runtimeClassName
     pods.supplementalGroups pods.securityContext pods.topologySpreadConstraints pods.hostSpread pods.zoneSpread
+    pods.acceptedZones
 """
 OMITTED = """
     recoveryThreshold deletionProtection restore restoreDrill standby rollout services pods.sidecars

@@ -905,6 +905,7 @@ class History:
 
         There are two cases. All nodes of a recovering network terminated unobserved, and too few ledgers show whether
         it opened. Or the members trusted joiners that the operator had not observed when the recovery began.
+        That includes the joiners of a service that they opened while its winner was wrongly declared lost.
         """
         attempt = self.status.attempt
         if attempt is None:
@@ -914,7 +915,8 @@ class History:
         tried = {candidate.volume for candidate in attempt.candidates}
         others = (self.ccf.processes.get(record.name) for record in self.status.nodes if record.volume not in tried)
         unheard = any(process is not None and process.log for process in others)
-        return unheard and attempt.reason == Reason.APPROVAL_REQUIRED
+        opened_unobserved = bool(self.invariants.superseded_on_declaration)
+        return (unheard or opened_unobserved) and attempt.reason == Reason.APPROVAL_REQUIRED
 
     # Invariants
 

@@ -65,6 +65,8 @@ class Invariants:
         self._claims: set[tuple[str, str]] = set()
         self._said_gone: set[str] = set()
         """Nodes that were declared lost and have not responded to the operator since."""
+        self.superseded_on_declaration: set[int] = set()
+        """The attempts that were superseded while one of their nodes was only declared lost."""
         self._heard_on: dict[str, str] = {}
         """For each node, the UID that its Kubernetes Node had when the node last responded."""
         self._given_up: set[str] = set()
@@ -227,6 +229,8 @@ class Invariants:
         if history.status.outdated is not None:
             return  # The operator neither changes an outdated status nor acts on it.
         taken = _declared_lost(history.status) & history.ccf.processes.keys()
+        superseded = (record for record in history.status.nodes if record.stop is StopReason.SUPERSEDED)
+        self.superseded_on_declaration.update(record.attempt for record in superseded if record.name in taken)
         if observed := taken - self._said_gone - _ended(history):
             raise Violation(f"{observed} count as terminated, but were never declared lost or have responded since")
         for record in history.status.nodes:
@@ -254,6 +258,9 @@ class Invariants:
         record = history.status.node(name)
         if key in history.given_up and record is not None and record.stop is StopReason.RECOVERY_STARTED:
             return
+        superseded_attempt = record.attempt if record is not None and record.stop is StopReason.SUPERSEDED else None
+        if superseded_attempt in self.superseded_on_declaration:
+            return  # An attempt that a wrong declaration has ended cannot resume. The next one recovers its ledger.
         if process.node_id in _needed(history, key) and _could_form_quorum(history, key, _declared_lost(known)):
             raise Violation(f"{name} is ended although its service could go on")
 

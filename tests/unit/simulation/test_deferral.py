@@ -15,7 +15,7 @@ from ccf_operator.domain.effects import CompareLedger, ScrubVolume
 from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
 from ccf_operator.domain.volumes.retention import unneeded_generations
 from unit.simulation.deferred_history import scrubbed
-from unit.simulation.events import HARMLESS, Event, apply_events, events
+from unit.simulation.events import HARMLESS, Event, apply_events, event_sequence, events
 from unit.simulation.history import History
 from unit.simulation.scenarios import has_winner, heal_and_assert_healthy, kill, reconcile_until
 from unit.simulation.search import SEARCH
@@ -121,3 +121,16 @@ def test_deferred_history_is_compared_despite_faults(sequence: list[Event], is_o
     history.run_to_completion(decides=history.needs_approval())
     heal_and_assert_healthy(history)
     assert not uncompared_volumes(history.status)
+
+
+def test_service_that_opens_on_a_winner_believed_lost_is_recovered_without_loss() -> None:
+    history = scrubbed()
+    kill(history)
+    until_winner = [("passes", 9, 2), ("pass", 11, 0)]
+    hidden_opening = [("believed gone", 29, 3), ("accept", 18, 0), ("shares", 18, 4)]
+    late_stop = [("refuse all", 26, 2), ("time", 28, 0), ("pass", 13, 0)]
+    apply_events(history, event_sequence(*until_winner, *hidden_opening, *late_stop))
+    history.run_to_completion()
+    history.run_to_completion(decides=history.needs_approval())
+    heal_and_assert_healthy(history)
+    history.check_nothing_is_lost()

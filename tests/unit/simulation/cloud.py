@@ -254,7 +254,7 @@ class CloudKubernetes(ZonedKubernetes):
         kept = 0
         if self._is_intact(claim):
             kept = count_kept_files(claim, pod.record.history, target.log)
-            if kept < (present := count_present_files(claim, wanted)):
+            if kept < (present := count_present_files(claim, pod.record.history, wanted, target.log)):
                 raise Violation(f"{pod.name} copies files that {pod.volume} has: it keeps {kept} of {present}")
         missing = len(wanted[kept:])
         return Transfer(wanted, missing, self._now + min(missing * self.copy_time, _LONGEST_COPY))

@@ -123,7 +123,9 @@ def recovers_when_repaired(history, sequence):
     committed = dict(history.committed)
     repair(history, decides=True)
     history.settle()
-    history.pass_time(MIN_INTERVAL.total_seconds())  # A postponed scrub must not start while the network should idle.
+    # A postponed scrub must not start while the network should idle. It can find damage, which replaces a node.
+    history.pass_time(MIN_INTERVAL.total_seconds())
+    repair(history)
     assert_healthy_without_loss(history)
     assert not uncompared_volumes(history.status)
     assert committed.items() <= history.committed.items()

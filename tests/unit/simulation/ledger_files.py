@@ -24,12 +24,17 @@ def _common_length(files: Log, ledger: Log) -> int:
     return next(different, min(len(files), len(ledger)))
 
 
-def count_present_files(claim: Claim, wanted: Log) -> int:
+def count_present_files(claim: Claim, plan: LedgerHistory, wanted: Log, ledger: Log) -> int:
     """Return how many of the wanted files the volume has in any generation, whatever the operator knows.
 
-    What CCF wrote in a failed attempt does not count (rule 14).
+    What CCF wrote in a failed attempt does not count (rule 14). Two rare cases cost an extra copy, and do not count
+    either. Both follow a joiner that stopped before its generation replaced the volume's earlier ledger: the next
+    joiner ignores what that one replicated, and starts again if that one received the files of a discarded service.
     """
-    lineages = ([*ancestors, number] for number, ancestors in claim.lineages.items())
+    unconfirmed = {number for number in claim.histories if plan.lineage and number > max(plan.lineage)}
+    if not all(_is_same_branch(claim.histories[number], ledger) for number in unconfirmed):
+        return 0
+    lineages = ([*ancestors, number] for number, ancestors in claim.lineages.items() if number not in unconfirmed)
     written = (_committed_files(claim, lineage) for lineage in lineages if has_opened(_ledger(claim, lineage)))
     return max((_common_length(files, wanted) for files in (*written, *claim.histories.values())), default=0)
 

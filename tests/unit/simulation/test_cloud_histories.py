@@ -25,6 +25,7 @@ from unit.simulation.cloud_search import (
     loses_only_what_was_approved,
     old_network,
     recovers_unattended,
+    recovers_when_repaired,
     script_of,
 )
 from unit.simulation.events import Event, event_sequence
@@ -98,3 +99,17 @@ def test_two_years_of_weekly_pool_upgrades_leave_a_small_network_that_recovers_u
     assert max(sizes) <= max(sizes[:10]) * 1.01
     apply_cloud_events(history, [Event("reboot")])
     assert_reopens_unattended(history)
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize(
+    "seed",
+    [
+        pytest.param(1141, id="a joiner of a discarded service left its files"),
+        pytest.param(1209, id="a postponed scrub finds damage"),
+        pytest.param(1337, id="a joiner crashed before it was seen to join"),
+    ],
+)
+def test_rare_history_ends_healthy_without_loss(seed):
+    script = script_of(recovers_when_repaired, seed)
+    recovers_when_repaired(old_network(script.setup), script.events)

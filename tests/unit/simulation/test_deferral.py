@@ -134,3 +134,4 @@ def test_service_that_opens_on_a_winner_believed_lost_is_recovered_without_loss(
     history.run_to_completion(decides=history.needs_approval())
     heal_and_assert_healthy(history)
     history.check_nothing_is_lost()
+    assert not uncompared_volumes(history.status)

@@ -2,7 +2,7 @@
 # docs/get-started/requirements.md lists. `make check`, and `make demo` on an existing cluster, require neither Go nor root.
 SHELL := bash
 .DELETE_ON_ERROR:
-.PHONY: help check prerequisites lock test test-slow test-extended list-extended binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all e2e-gitops bench bench-ledger bench-fresh-ledger bench-power-cut bench-lost-host bench-client-outage bench-used-volumes bench-reader bench-rollout bench-backup bench-archive bench-durability soak fuzz demo demo-clean demo-vm cluster cluster-down plugin release install-manifest crd docs docs-site clean
+.PHONY: help check prerequisites lock test test-slow test-extended list-extended binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all e2e-ccf e2e-gitops bench bench-ledger bench-fresh-ledger bench-power-cut bench-lost-host bench-client-outage bench-used-volumes bench-reader bench-rollout bench-backup bench-archive bench-durability soak fuzz demo demo-clean demo-vm cluster cluster-down plugin release install-manifest crd docs docs-site clean
 
 # sudo removes Go's usual directories from the PATH. On Debian, a user's PATH lacks the system programs.
 export PATH := $(PATH):/usr/sbin:/sbin:/usr/local/go/bin:/snap/bin
@@ -44,7 +44,7 @@ SELECTION_OR_DEFAULT = $(or $(SELECTION),$(if $(SLICE),,not extended))
 PYTEST = $(BIN)/pytest --junitxml=$(RESULTS)/$@.xml $(if $(TEST_SECONDS),-o faulthandler_timeout=$(TEST_SECONDS))
 # The simulation can run at the lowest priority, and a scenario can wait for others.
 simulation: TEST_SECONDS = 4800
-e2e: TEST_SECONDS = 2400
+e2e e2e-ccf: TEST_SECONDS = 2400
 soak e2e-gitops: TEST_SECONDS = 43200
 # Tests start Python hundreds of times. Without the bytecode cache, each start would recompile the project.
 unexport PYTHONDONTWRITEBYTECODE
@@ -178,6 +178,15 @@ e2e-all: $(STAMP) ## Run all scenarios and integration tests on simulated CCF 6.
 		$(SCENARIOS) --junitxml=$(RESULTS)/e2e-all$${version:+-$$version}.xml || failed=1; \
 		$(if $(CCF_IMAGE),,$(INTEGRATION) -m runs_ccf --junitxml=$(RESULTS)/integration-$$version.xml || failed=1;) \
 	done; exit $${failed:-0}
+
+# The archive is checked first, because starting the cluster can take minutes. The new tag replaces `latest`, which would be pulled.
+e2e-ccf: $(STAMP) ## Run the recovery, rollout, client and hang scenarios on a CCF image (not in CI). CCF_ARCHIVE=FILE is from `docker save`
+	$(if $(CCF_ARCHIVE),,$(error Set CCF_ARCHIVE to a file that `docker save` wrote for a CCF image))
+	$(if $(filter existing,$(CLUSTER)),$(error CCF_ARCHIVE needs the local test cluster. With CLUSTER=existing, use `make e2e CCF_IMAGE=…`))
+	e2e/cluster/cluster image name "$$CCF_ARCHIVE"
+	e2e/cluster/cluster up
+	loaded=$$(e2e/cluster/cluster image load "$$CCF_ARCHIVE") && image=$$(e2e/cluster/cluster image tag "$$loaded" ccf-archive:e2e) && \
+		CCF_IMAGE=$$image $(SCENARIOS) -m ccf_release $(if $(SCENARIO),-k "$(SCENARIO)")
 
 e2e-gitops: $(STAMP) ## Build Flux and Argo CD, and run the example repositories under them (not in CI). TOOL=flux or TOOL=argocd selects one
 	$(PYTEST) --capture=no e2e/gitops/journey.py $(if $(TOOL),-k "$(TOOL)")

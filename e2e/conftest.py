@@ -145,6 +145,7 @@ SESSION_LABEL, SESSION = "ccf.dev/e2e-session", f"h{HOST}.{os.getpid()}"
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "extended: part of `make test-extended`; each CI run includes one slice")
     config.addinivalue_line("markers", "alone: changes shared state, so no other scenario may run concurrently")
+    config.addinivalue_line("markers", "ccf_release: part of `make e2e-ccf`, which tests a release of CCF")
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -84,6 +84,9 @@ def _image(parsed: argparse.Namespace) -> None:
     if parsed.action == "load":
         print(images.load(parsed.image))
         return
+    if parsed.action == "name":
+        print(images.identity(Path(parsed.archive))[0])
+        return
     if parsed.action == "tag":
         print(images.tag(parsed.image, parsed.name))
         return
@@ -247,6 +250,8 @@ def _add_image(parser: argparse.ArgumentParser) -> None:
     tag.add_argument("name", metavar="NAME:TAG")
     load = actions.add_parser("load", help="load an image into all running nodes; prints its full name")
     load.add_argument("image", metavar="NAME:TAG|ARCHIVE")
+    name = actions.add_parser("name", help="check a docker archive, and print the name of its image")
+    name.add_argument("archive", metavar="ARCHIVE")
 
 
 def _add_volume(parser: argparse.ArgumentParser) -> None:

@@ -73,7 +73,7 @@ def load(image: str) -> str:
         if not newest.exists():
             raise ClusterError(f"there is no image archive {image}, and no image of that name was built")
         archive = newest.parent / newest.read_text()
-    full_name, digest = _identity(archive)
+    full_name, digest = identity(archive)
     running = [one for one in machines() if machine.is_running(one)]
     if not running:
         raise ClusterError("no machine runs: `e2e/cluster/cluster up` first")
@@ -112,14 +112,21 @@ def _file_name(name: str) -> str:
     return reference(name).replace("/", "_").replace(":", "_")
 
 
-def _identity(archive: Path) -> tuple[str, str]:
-    """Name and content digest of the image in a docker archive."""
-    with tarfile.open(archive) as tar:
-        stream = tar.extractfile("manifest.json")
-        if stream is None:
-            raise ClusterError(f"{archive} is not a docker archive")
-        manifest = json.load(stream)[0]
-    return manifest["RepoTags"][0], str(manifest["Config"])
+def identity(archive: Path) -> tuple[str, str]:
+    """Return the name and content digest of the only image in a docker archive. Raises ClusterError."""
+    advice = "Create the archive with: docker save --output FILE NAME:TAG"
+    try:
+        with tarfile.open(archive) as tar:
+            stream = tar.extractfile("manifest.json")
+            manifests = json.load(stream) if stream is not None else None
+    except OSError as error:
+        raise ClusterError(f"cannot read the image archive {archive}: {error.strerror or error}") from error
+    except (tarfile.TarError, EOFError, KeyError, ValueError) as error:
+        raise ClusterError(f"{archive} is not a complete docker archive. {advice}") from error
+    match manifests:
+        case [{"RepoTags": [str(name), *_], "Config": str(digest)}]:
+            return name, digest
+    raise ClusterError(f"{archive} must contain exactly one image, and that image needs a name. {advice}")
 
 
 def _ensure_netavark() -> None:

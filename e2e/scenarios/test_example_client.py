@@ -14,6 +14,7 @@ from e2e.harness.running_agents import documented_settings, running_agents, runn
 
 
 @pytest.mark.alone
+@pytest.mark.ccf_release
 def test_clients_continue_after_a_drain_and_a_majority_crash_without_a_manual_step(setting, measured, tmp_path):
     bank = open_recommended(setting)
     bank.kubectl.apply(bank.manifest(rollout={"rebalance": "Manual"}))  # The uncordon would start a second rollout.

@@ -20,6 +20,8 @@ from e2e.harness.operator_member import governed as governed
 from e2e.harness.running_agents import running_agents, wait_until_witnessed
 from e2e.harness.waiting import eventually, throughout
 
+pytestmark = pytest.mark.ccf_release
+
 Measured = Callable[[str, object], None]
 
 REPLACE_SECONDS, FENCE_SECONDS = 30, 15

@@ -17,6 +17,7 @@ NewNetwork = Callable[..., Network]
 
 
 @pytest.mark.quick
+@pytest.mark.ccf_release
 def test_a_network_is_created_recovered_and_deleted(network: NewNetwork) -> None:
     bank = network()
     _create_and_open(bank)

@@ -35,6 +35,7 @@ def start_agents(tmp_path):
         print(agent.member.name, agent.log())
 
 
+@pytest.mark.ccf_release
 def test_agents_recover_a_network_without_a_manual_step(network, start_agents, tmp_path):
     bank = network().open_with_writer()
     address = GovernanceAddress.of(bank)

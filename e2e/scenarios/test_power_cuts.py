@@ -32,6 +32,7 @@ def reboot(bank, *machines):
     return restored
 
 
+@pytest.mark.ccf_release
 def test_synchronous_network_reopens_unattended_after_two_hosts_and_then_all_hosts_reboot(network, setting, measured):
     bank = network(spec=storage(setting, "Synchronous") | SMALL_CHUNKS).open_with_writer()
     primary = bank.primary()

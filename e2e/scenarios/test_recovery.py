@@ -18,6 +18,7 @@ NewNetwork = Callable[..., Network]
 
 
 @pytest.mark.quick
+@pytest.mark.ccf_release
 def test_ledger_with_the_higher_view_wins_over_a_longer_ledger(
     network: NewNetwork, measured: Callable[[str, object], None]
 ) -> None:

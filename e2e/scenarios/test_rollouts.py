@@ -17,7 +17,7 @@ from e2e.harness.operator_member import NewNetwork
 from e2e.harness.operator_member import governed as governed
 from required_actions import required
 
-pytestmark = pytest.mark.extended
+pytestmark = [pytest.mark.extended, pytest.mark.ccf_release]
 
 
 def test_nodes_are_upgraded_under_load_without_a_manual_step(

@@ -1,5 +1,5 @@
 # An image of CCF's JavaScript application, js_generic, from CCF's published release package.
-# See docs/get-started/build-a-ccf-image.md. The tests of this project do not build this file.
+# See docs/get-started/build-a-ccf-image.md. Only the workflow ccf-release.yaml builds this file, and it has never run.
 
 # Required: the base/core image of Azure Linux 3.0. CCF 7 does not support Azure Linux 4.
 ARG BASE

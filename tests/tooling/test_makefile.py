@@ -1,4 +1,4 @@
-"""The Makefile on a computer where Python is old, or where root does not own the checkout."""
+"""The Makefile on a computer where Python is old or root does not own the checkout, and with wrong arguments."""
 
 import os
 import shutil
@@ -59,3 +59,41 @@ def test_a_python_without_memory_files_cannot_run_the_tests(make, tmp_path):
     done = make("prerequisites", "CLUSTER=existing", f"PYTHON=PYTHONPATH=bin {sys.executable}")
     assert done.returncode == 2
     assert "distribution's Python" in done.stderr
+
+
+@pytest.fixture
+def e2e_ccf(make, tmp_path):
+    """Run the target with programs that only record their calls. The cluster's program refuses `bad.tar`."""
+    programs = {
+        "e2e/cluster/cluster": 'echo "cluster $*" >>calls; echo "result-of-$2"; test "$3" != bad.tar',
+        ".venv/bin/pytest": 'echo "pytest on $CCF_IMAGE: $*" >>calls',
+    }
+    for name, script in programs.items():
+        (tmp_path / name).parent.mkdir(parents=True)
+        (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
+        (tmp_path / name).chmod(0o755)
+    (tmp_path / "calls").touch()
+
+    def run(*arguments):
+        return make("e2e-ccf", "STAMP=", *arguments), (tmp_path / "calls").read_text().splitlines()
+
+    return run
+
+
+def test_scenarios_of_a_release_run_on_the_image_of_the_archive(e2e_ccf):
+    done, calls = e2e_ccf("CCF_ARCHIVE=my ccf.tar", "CCF_IMAGE=another")
+    assert done.returncode == 0, done.stderr
+    assert calls[1:4] == [
+        "cluster up",
+        "cluster image load my ccf.tar",
+        "cluster image tag result-of-load ccf-archive:e2e",
+    ]
+    assert calls[4].startswith("pytest on result-of-tag:")
+    assert calls[4].endswith("-m ccf_release")
+
+
+@pytest.mark.parametrize("arguments", ["", "CCF_ARCHIVE=bad.tar", "CCF_ARCHIVE=ccf.tar CLUSTER=existing"])
+def test_no_cluster_starts_without_a_usable_archive(e2e_ccf, arguments):
+    done, calls = e2e_ccf(*arguments.split())
+    assert done.returncode == 2
+    assert set(calls) <= {"cluster image name bad.tar"}

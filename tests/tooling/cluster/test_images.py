@@ -1,10 +1,15 @@
-"""Names of images."""
+"""Names and archives of images."""
 
 from __future__ import annotations
 
+import io
+import json
+import tarfile
+
 import pytest
 
-from e2e.cluster.images import full_names, reference
+from e2e.cluster.images import full_names, identity, reference
+from e2e.cluster.say import ClusterError
 
 
 @pytest.mark.parametrize(
@@ -32,3 +37,42 @@ def test_short_image_names_get_the_local_prefix_and_a_default_tag(name: str, ful
 )
 def test_an_image_is_found_by_the_name_that_a_pod_uses(used: str, full: str) -> None:
     assert full in full_names(used)
+
+
+IMAGE = {"RepoTags": ["ccf-app:7.0.24"], "Config": "abc.json"}
+
+
+def write_archive(path, manifests, *, member="manifest.json"):
+    content = json.dumps(manifests).encode()
+    entry = tarfile.TarInfo(member)
+    entry.size = len(content)
+    with tarfile.open(path, "w") as tar:
+        tar.addfile(entry, io.BytesIO(content))
+
+
+def write_truncated(path):
+    write_archive(path, [IMAGE])
+    path.write_bytes(path.read_bytes()[:520])
+
+
+def test_archive_has_the_name_and_the_digest_of_its_image(tmp_path):
+    write_archive(tmp_path / "ccf.tar", [IMAGE])
+    assert identity(tmp_path / "ccf.tar") == ("ccf-app:7.0.24", "abc.json")
+
+
+@pytest.mark.parametrize(
+    ("write", "problem"),
+    [
+        pytest.param(lambda path: None, "No such file", id="missing"),
+        pytest.param(lambda path: path.mkdir(), "Is a directory", id="directory"),
+        pytest.param(lambda path: path.write_text("FROM scratch"), "not a complete docker archive", id="text"),
+        pytest.param(write_truncated, "not a complete docker archive", id="truncated"),
+        pytest.param(lambda path: write_archive(path, {}, member="index.json"), "docker save", id="OCI layout"),
+        pytest.param(lambda path: write_archive(path, [IMAGE | {"RepoTags": None}]), "needs a name", id="saved by ID"),
+        pytest.param(lambda path: write_archive(path, [IMAGE, IMAGE]), "exactly one", id="two images"),
+    ],
+)
+def test_unusable_archive_is_refused_with_the_reason(tmp_path, write, problem):
+    write(tmp_path / "ccf.tar")
+    with pytest.raises(ClusterError, match=problem):
+        identity(tmp_path / "ccf.tar")

@@ -2,6 +2,9 @@
 
 Fields with default values are left out. An operator release with new fields or new defaults therefore computes the same
 digests.
+
+A spec field enters the revision digest unless a set below leaves it out, so setting it replaces every node.
+`test_spec_field_effects.py` fails for a new field until you have decided whether it should.
 """
 
 from __future__ import annotations
@@ -17,6 +20,9 @@ from ccf_operator.api.rollout_status import CurrentRevision
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.domain.observation import SpecReferences
 from ccf_operator.model.digests import digest
+
+_OPERATOR_FIELDS = {"deletion_protection", "standby", "restore_drill"}
+"""The spec fields that are in no digest of a node, not even in that of the first node."""
 
 _NON_POD_FIELDS = {
     "restore",
@@ -162,7 +168,7 @@ def first_node_digest(spec: CCFNetworkSpec, inputs: SpecReferences) -> str:
 
 def _node_fields(spec: CCFNetworkSpec, without: Set[str]) -> dict[str, Any]:
     """Return the spec's non-default fields, except for `without` and the fields that affect no node."""
-    excluded = {*without, "deletion_protection", "standby", "restore_drill"}
+    excluded = {*without, *_OPERATOR_FIELDS}
     values = spec.model_dump(mode="json", exclude=excluded, exclude_defaults=True)
     storage = {name: value for name, value in values.get("storage", {}).items() if name != "durability"}
     if spec.durability is not Durability.NONE:  # None must have the digest that it had before the field existed.

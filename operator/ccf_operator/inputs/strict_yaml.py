@@ -12,6 +12,7 @@ from typing import TypeVar
 import yaml
 
 from ccf_operator.inputs import limits
+from ccf_operator.inputs.kubectl_yaml import BOOLEANS
 from ccf_operator.inputs.user_text import UNUSUAL_SPACES, BadInput, decode_text, pasted_text_fix, too_large
 from ccf_operator.model.text import printable_line
 
@@ -97,10 +98,15 @@ def require(node: yaml.Node, what: str, fields: Collection[str], keys: Collectio
 
 
 def boolean(node: yaml.Node, what: str) -> bool:
-    """Return the value of `true` or `false`. Raises Invalid for anything else."""
-    if text(node) not in ("true", "false"):
-        raise Invalid(node.start_mark, f"{what} must be true or false", "Write one of these two words")
-    return text(node) == "true"
+    """Return a boolean in any spelling that a manifest accepts. Raises Invalid for anything else.
+
+    Unlike in a manifest, `true` and `false` can also have quotes, because released policies allow that.
+    """
+    word = text(node)
+    is_unquoted = isinstance(node, yaml.ScalarNode) and not node.style
+    if word in ("true", "false") or (is_unquoted and word in BOOLEANS):
+        return BOOLEANS[word]
+    raise Invalid(node.start_mark, f"{what} must be true or false", "Write one of these two words")
 
 
 def text(node: yaml.Node) -> str:

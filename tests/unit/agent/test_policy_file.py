@@ -7,7 +7,7 @@ import pytest
 from ccf_operator.agent.policy_file import parse_agent_policy
 from ccf_operator.agent.settings import Mode
 from ccf_operator.attestation.policy import parse_policy
-from ccf_operator.inputs import limits
+from ccf_operator.inputs import kubectl_yaml, limits
 from ccf_operator.inputs.user_text import BadInput
 from pages import ROOT
 
@@ -42,6 +42,23 @@ def test_every_key_is_read(encoding):
     assert policy.accept_minority_threshold
 
 
+@pytest.mark.parametrize("spell", [str.lower, str.title, str.upper])
+@pytest.mark.parametrize("word", ["true", "yes", "y", "on", "false", "no", "n", "off"])
+def test_a_boolean_has_the_same_meaning_as_in_a_manifest(word, spell):
+    line = f"acceptMinorityThreshold: {spell(word)}"
+    [manifest] = kubectl_yaml.load_all(line)
+    assert parse(SMALLEST + line).accept_minority_threshold is manifest["acceptMinorityThreshold"]
+
+
+def test_the_attestation_policy_accepts_the_same_booleans():
+    assert parse(SMALLEST.replace("true", "TRUE")) == parse(SMALLEST)
+
+
+@pytest.mark.parametrize(("value", "expected"), [('"true"', True), ("'false'", False)])
+def test_true_and_false_can_be_quoted(value, expected):
+    assert parse(f"{SMALLEST}acceptMinorityThreshold: {value}").accept_minority_threshold is expected
+
+
 def test_an_empty_list_of_urls_is_allowed():
     assert parse(f"{SMALLEST}otherUrls: []").other_urls == ()
 
@@ -56,7 +73,11 @@ BAD_LINES = [
     "pollInterval: 0s",
     "pollInterval: 2h",
     "pollInterval: [5s]",
-    "acceptMinorityThreshold: yes",
+    "acceptMinorityThreshold: 'yes'",
+    "acceptMinorityThreshold: tRUE",
+    "acceptMinorityThreshold: 1",
+    "acceptMinorityThreshold:",
+    "acceptMinorityThreshold: [true]",
     "acceptLoss: true",
     "acceptLoss: {}",
     "acceptLoss: {maxTransactions: -1}",

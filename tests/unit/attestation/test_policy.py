@@ -62,7 +62,7 @@ INVALID = {
     "octal version": POLICY.replace("24", "024"),
     "roots": POLICY + "roots: [a]",
     "repeated key": POLICY + HOST,
-    "yes": POLICY + "acceptVirtual: yes",
+    "quoted yes": POLICY + "acceptVirtual: 'yes'",
     "alias": POLICY.replace("Milan: ", "Milan: &a ") + "x: *a",
     "tag": POLICY + "acceptVirtual: !!bool true",
     "two documents": POLICY + "---\n" + POLICY,

@@ -25,6 +25,8 @@ _BYTE_ORDER_MARKS = (
     (codecs.BOM_UTF8, "utf-8"),
 )
 _SAVE_AS_UTF8 = "Save it as UTF-8"
+# Tildes count only on a line of their own, because programs also use them to underline text.
+_CODE_FENCE = re.compile(r"^[ \t]*+(```|~~~(?=~*+[ \t]*+\w*+[ \t]*+$))", re.MULTILINE)
 
 UNUSUAL_SPACES = "\u00a0\u2000-\u200a\u202f\u205f\u3000"
 """The content of a character class: the spaces that text gets when you copy it from a web page or a document."""
@@ -108,6 +110,7 @@ def parse_json(text: str, name: str) -> Any:
     except limits.LimitExceeded as error:
         raise too_large(error) from None
     except json.JSONDecodeError as error:
+        refuse_code_fence(text, name)
         problem = f"{name} is not valid JSON at line {error.lineno}, column {error.colno}"
         raise BadInput(f"{problem}: {error.msg.removesuffix(' at')}", _json_fix(text, error.pos)) from None
     except ValueError:  # Python limits the number of digits in an integer
@@ -119,10 +122,37 @@ def too_large(error: limits.LimitExceeded) -> BadInput:
     return BadInput(str(error), "Check that it is the right file, or make it smaller")
 
 
+def refuse_code_fence(text: str, name: str) -> None:
+    """Raise BadInput if a line starts with a Markdown code fence. Call it for text that could not be parsed.
+
+    No reader removes a fence, because that would be a guess about which part of the file a member wants to sign.
+    """
+    if fence := _CODE_FENCE.search(text):
+        line = text.count("\n", 0, fence.start()) + 1
+        problem = f"{name} has a Markdown code fence ({fence[1]}) at line {line}"
+        raise BadInput(problem, f"Remove the {fence[1]} marks, their language name and any text outside them") from None
+
+
+def refuse_fenced_script(script: str, name: str) -> None:
+    """Raise BadInput if JavaScript has a Markdown code fence that cannot be part of a comment or a template string.
+
+    A syntax check does not find the fence, because JavaScript reads the backticks as template strings.
+    """
+    fence = _CODE_FENCE.search(script)
+    if fence is None:
+        return
+    before = script[: fence.start()]
+    if "/*" not in before and "`" not in before:
+        refuse_code_fence(script, name)
+
+
 def pasted_text_fix(text: str) -> str | None:
     """Return advice that names a code fence, a // comment or an invisible character, or None if there is none."""
-    if found := re.search("(?m)^(```|//)", text):
-        return f"Remove the lines that start with {found[0]}"
+    # After the first line, an indented fence can be part of a YAML string.
+    if found := re.search(r"(?m)(?:^|\A\s+)(```|~~~)", text):
+        return f"Remove the Markdown code fence, whose lines start with {found[1]}, and any text outside it"
+    if re.search("(?m)^//", text):
+        return "Remove the lines that start with //"
     if found := re.search(f"[{UNUSUAL_SPACES}\u00ad\u200b-\u200f\u2060\ufeff]", text):
         character = f"U+{ord(found[0]):04X} ({unicodedata.name(found[0]).lower()})"
         return f"Remove {character} at {_position(text, found.start())}, or replace it with an ordinary space"

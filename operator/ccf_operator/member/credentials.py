@@ -13,7 +13,7 @@ from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature
 
 from ccf_operator.ccf.governance.messages import member_id
 from ccf_operator.inputs import user_keys
-from ccf_operator.inputs.user_text import BadInput, decode_ascii_parts, parse_json
+from ccf_operator.inputs.user_text import BadInput, decode_ascii_parts, parse_json, refuse_code_fence
 
 SHARE_SIZE = 44
 """The size of a decrypted recovery share in bytes: an index and ten values, each a 32-bit little-endian number."""
@@ -70,9 +70,16 @@ def decode_binary(raw: bytes, name: str, fits: Callable[[bytes], bool]) -> bytes
     """Decode a binary value, such as a signature or a share, from `raw`, the content of the file called `name`.
 
     The value can be binary, with or without a final newline. It can also be hex or base64 text, alone or in a JSON
-    object. Return the first decoding that `fits` accepts, or None if there is none. Raises BadInput for invalid JSON.
-    Lines with a client's messages can precede and follow the value.
+    object. Return the first decoding that `fits` accepts, or None if there is none. Raises BadInput for invalid JSON
+    or a Markdown code fence. Lines with a client's messages can precede and follow the value.
     """
+    value = _decode_between_messages(raw, name, fits)
+    if value is None:
+        refuse_code_fence(decode_ascii_parts(raw), name)
+    return value
+
+
+def _decode_between_messages(raw: bytes, name: str, fits: Callable[[bytes], bool]) -> bytes | None:
     if len(raw) > _LONGEST_WITH_MESSAGES:
         return _decode(raw, name, fits)
     lines = list(dropwhile(_MESSAGE.fullmatch, raw.splitlines(keepends=True)))

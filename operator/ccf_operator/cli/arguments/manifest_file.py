@@ -18,7 +18,7 @@ from ccf_operator.cli.arguments.user_files import name_of, read_text, refusing_b
 from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.inputs import kubectl_yaml, limits
-from ccf_operator.inputs.user_text import parse_json, pasted_text_fix
+from ccf_operator.inputs.user_text import parse_json, pasted_text_fix, refuse_code_fence
 from ccf_operator.model import labels
 
 _NOT_SPACE = re.compile(r"\S")
@@ -79,6 +79,8 @@ def _count_errors(objects: list[dict[str, Any]]) -> int:
 def _objects(text: str, name: str, prefer_strings: bool) -> list[dict[str, Any]]:
     with refusing_bad_input():
         documents = _documents(text, name, prefer_strings)
+        if any(isinstance(document, str) for document in documents):  # YAML can read a fence of tildes as one string
+            refuse_code_fence(text, name)
     objects = []
     for document in documents:
         if isinstance(document, dict) and not all(map(str.isascii, document)):  # for example, indented with U+00A0

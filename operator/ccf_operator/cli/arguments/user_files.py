@@ -11,7 +11,7 @@ from pathlib import Path
 
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.inputs import limits
-from ccf_operator.inputs.user_text import BadInput, decode_text, too_large
+from ccf_operator.inputs.user_text import BadInput, decode_text, refuse_fenced_script, too_large
 from ccf_operator.member import credentials
 
 PIPED: ContextVar[dict[tuple[Path, str], bytes]] = ContextVar("piped")
@@ -67,6 +67,14 @@ def read_text(file: Path, what: str, limit: limits.Limit, fix: str | None = None
     return text
 
 
+def read_constitution_file(file: Path) -> str:
+    """Return the JavaScript in one of a constitution's files. Raises Failure if the file is invalid."""
+    script = read_text(file, "the constitution", limits.PROPOSAL)
+    with refusing_bad_input():
+        refuse_fenced_script(script, name_of(file))
+    return script
+
+
 def check_total_size(files: Iterable[Path], limit: limits.Limit, what: str) -> None:
     """Raise Failure if the regular files together exceed `limit`. This reads none of them."""
     with refusing_bad_input():
@@ -88,6 +96,6 @@ def script_files(paths: Iterable[Path]) -> list[Path]:
 
 
 def decode_binary(raw: bytes, name: str, fits: Callable[[bytes], bool]) -> bytes | None:
-    """Call `credentials.decode_binary`, but raise Failure for invalid JSON."""
+    """Call `credentials.decode_binary`, but raise Failure instead of BadInput."""
     with refusing_bad_input():
         return credentials.decode_binary(raw, name, fits)

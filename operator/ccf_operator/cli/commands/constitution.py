@@ -17,7 +17,7 @@ from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.cli.arguments import completion_words
 from ccf_operator.cli.arguments.options import Output, Url, checked_url, on_cluster
 from ccf_operator.cli.arguments.target import Target
-from ccf_operator.cli.arguments.user_files import read_text, script_files
+from ccf_operator.cli.arguments.user_files import read_constitution_file, script_files
 from ccf_operator.cli.arguments.version_option import supported_version
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.cluster.network import load
@@ -29,7 +29,6 @@ from ccf_operator.cli.display.output import Rows, marked, print_sections, titled
 from ccf_operator.cli.display.terminal import console
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.constitution import engine
-from ccf_operator.inputs import limits
 from ccf_operator.model.plurals import counted
 
 constitution = typer.Typer(no_args_is_help=True, help="Test a constitution before you use it.")
@@ -77,7 +76,7 @@ async def check(
     A '!' marks a result that may be intentional or an action that cannot be tested. It does not count as a failure.
     Without --ccf-version, --network or --url, the command uses the newest CCF version that the plugin knows.
     """
-    source = "\n".join(read_text(file, "the constitution", limits.PROPOSAL) for file in script_files(files))
+    source = "\n".join(read_constitution_file(file) for file in script_files(files))
     if url is not None:
         url = checked_url(url, [*kubectl.flags, *(["--network"] if network is not None else [])])
     if not engine.IS_INSTALLED:

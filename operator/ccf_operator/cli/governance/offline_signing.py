@@ -10,11 +10,12 @@ from pydantic import BaseModel, PositiveInt, ValidationError
 
 from ccf_operator.ccf.governance.cose import ToSign, assemble, digest_of, is_signed_by, to_raw_signature, to_sign
 from ccf_operator.ccf.governance.messages import Message, MessageType, Request
-from ccf_operator.cli.arguments.user_files import decode_binary, name_of, read_bytes, read_text
+from ccf_operator.cli.arguments.user_files import decode_binary, name_of, read_bytes, read_text, refusing_bad_input
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.identity import Certificate, parse_certificate
 from ccf_operator.cli.governance.signing import Then
 from ccf_operator.inputs import limits
+from ccf_operator.inputs.user_text import refuse_code_fence
 from ccf_operator.member.credentials import is_signature
 from ccf_operator.member.durable_files import create_private
 from ccf_operator.model.stored_formats import PREPARED_MESSAGE, NewerFormat
@@ -139,6 +140,8 @@ def load(file: Path) -> UnsignedMessage:
             Exit.USAGE, str(newer), "Run 'finish' with the plugin version that ran 'prepare', or with a newer one."
         ) from newer
     except (ValidationError, ValueError) as error:
+        with refusing_bad_input():
+            refuse_code_fence(text, name_of(file))
         raise Failure(
             Exit.USAGE, f"File {file} is not a prepared message.", "Provide the file that 'prepare' wrote."
         ) from error

@@ -19,7 +19,7 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.app_check import ReportFault, check_and_complete, warn_about_fault
 from ccf_operator.constitution import engine
 from ccf_operator.inputs import limits, user_keys
-from ccf_operator.inputs.user_text import decode_text, parse_json
+from ccf_operator.inputs.user_text import decode_text, parse_json, refuse_fenced_script
 
 _SHAPE = 'Write JSON in this form: {"actions": [{"name": "...", "args": {...}}]}'
 _BALLOT_SHAPE = f'Write a JavaScript module that exports vote(), or JSON in this form: {{"ballot": "{YES}"}}'
@@ -54,10 +54,10 @@ def read_ballot(file: Path) -> str:
     fix = "Specify yes, no, or the path of a JavaScript file that exports vote()"
     text = read_text(file, "the ballot", limits.PROPOSAL, fix)
     name = name_of(file)
-    if not re.match(r'\s*\{\s*"', text):
-        return _script_in({"ballot": text}, name)
-    # The ballots in CCF's documentation continue on a new line after each \n, which JSON does not allow.
     with refusing_bad_input():
+        if not re.match(r'\s*\{\s*"', text):
+            return _script_in({"ballot": text}, name)
+        # The ballots in CCF's documentation continue on a new line after each \n, which JSON does not allow.
         return _script_in(parse_json(text.replace("\\n\n", "\\n"), name), name)
 
 
@@ -73,6 +73,7 @@ def _script_in(ballot: Any, name: str) -> str:
     if not isinstance(ballot, dict) or not isinstance(script := ballot.get("ballot"), str):
         raise Failure(Exit.USAGE, f'{name} is not a ballot: it has no string named "ballot"', _BALLOT_SHAPE)
     _refuse_private_key(script, name)
+    refuse_fenced_script(script, f"The ballot in {name}")
     _require_exports(script, ["vote"], f"The ballot in {name}", _BALLOT_SHAPE)
     return script
 

@@ -16,7 +16,7 @@ import typer
 from ccf_operator.api.spec import MEMBER_NAME_PATTERN
 from ccf_operator.ccf.versions.releases import NEWEST
 from ccf_operator.cli.arguments.manifest_file import parse_spec
-from ccf_operator.cli.arguments.user_files import read_text, script_files
+from ccf_operator.cli.arguments.user_files import read_constitution_file, script_files
 from ccf_operator.cli.constitution.sample_service import make_sample
 from ccf_operator.cli.constitution.trial import Verdict, try_constitution, warn_about
 from ccf_operator.cli.display.terminal import warn
@@ -27,7 +27,6 @@ from ccf_operator.cli.new_network.blueprint import Blueprint, InitialMember, net
 from ccf_operator.cli.new_network.unattended import refuse_contradictions
 from ccf_operator.constitution import engine
 from ccf_operator.domain.spec_references import resolve
-from ccf_operator.inputs import limits
 from ccf_operator.model.plurals import counted
 
 _MEMBER_FORMS = "Use NAME to generate keys, or NAME=CERT_FILE,ENCRYPTION_PUBLIC_KEY_FILE for existing keys."
@@ -199,7 +198,7 @@ def read_constitution(paths: Sequence[Path]) -> dict[str, str]:
             fix = "Rename the file. Use at most 250 ASCII letters, digits, '-', '_' and '.', with no spaces."
             why = f"Kubernetes does not accept the name of '{file}' as a ConfigMap key."
             raise Failure(Exit.USAGE, why, f"{fix} Do not start with '..'.")
-    return {name: read_text(file, "the constitution", limits.PROPOSAL) for name, file in named.items()}
+    return {name: read_constitution_file(file) for name, file in named.items()}
 
 
 def _try_constitution(source: str) -> None:

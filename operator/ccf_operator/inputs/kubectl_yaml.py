@@ -22,7 +22,7 @@ _MEANINGS = {"y yes on true": True, "n no off false": False, "~ null": None, ".i
 _WORDS = {"": None, ".nan": math.nan, ".NaN": math.nan, ".NAN": math.nan} | {
     form: value for words, value in _MEANINGS.items() for form in f"{words} {words.title()} {words.upper()}".split()
 }
-BOOLEANS = {word: value for word, value in _WORDS.items() if isinstance(value, bool)}
+BOOLEANS = {word: bool(value) for word, value in _WORDS.items() if isinstance(value, bool)}
 """The unquoted words that kubectl reads as booleans."""
 _TYPES = {"bool": (bool,), "int": (int,), "float": (int, float), "null": (type(None),)}
 

@@ -71,7 +71,7 @@ def _build(root: Path, files: int) -> None:
     for number in range(8):
         store.add_manifest(long := long.model_copy(update={"backup": f"earlier-{number}"}))
     (root / "base").write_text(digest_manifest(long))
-    helper.ArchiveLog(store).append_index(_order(root), long)
+    helper.LogWriter(store).append_index(_order(root), long)
 
 
 def _accept_placeholders(root: Path) -> None:
@@ -133,7 +133,7 @@ def _archive(root: Path, store: BackupStore) -> None:
 
 def _follow(root: Path, store: BackupStore) -> None:
     """Fill an empty volume, and read it again as the daily comparison does."""
-    follower = helper.Follower(_empty_volume(root), _order(root, "west"), helper.ArchiveLog(store), store, silent)
+    follower = helper.Follower(_empty_volume(root), _order(root, "west"), helper.LogReader(store), store, silent)
     for _ in range(2):
         assert (problem := follower.step().problem) is None, problem
         follower._replica._is_resumed = False
@@ -154,7 +154,7 @@ HELPERS: dict[str, Callable[[Path, BackupStore], object]] = {
     "restore": lambda root, store: helper.restore(_empty_volume(root), copies.wanted(), store, silent),
     "restore-archive": lambda root, store: helper.restore_archive(_empty_volume(root), copies.wanted(), store, silent),
     "list": lambda root, _store: bool(list_location(Location("bank"), root).default),
-    "claim": lambda root, store: helper.claim(_order(root), helper.ArchiveLog(store)).result is Result.DONE,
+    "claim": lambda root, store: helper.claim(_order(root), helper.LogWriter(store)).result is Result.DONE,
 }
 """A helper that fails raises an error or returns False. The archiver can run once, and only before the claim."""
 

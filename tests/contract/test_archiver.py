@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 
 from ccf_operator.backup.archive.following import Follower
-from ccf_operator.backup.archive.log import ArchiveLog
+from ccf_operator.backup.archive.log_writer import LogWriter
 from ccf_operator.backup.archive.serving import read_quorum_age
 from ccf_operator.backup.archive.signals import SignalStore
 from ccf_operator.backup.opening import open_store
@@ -78,7 +78,7 @@ async def test_service_recovers_from_its_archive_and_continues_it(sandbox: Sandb
     for name in ("bucket", "standby"):
         (tmp_path / name).mkdir()
     store = open_store(ORDER.location, tmp_path / "bucket")
-    follower = Follower(tmp_path / "standby", ORDER, ArchiveLog(store), store, silent)
+    follower = Follower(tmp_path / "standby", ORDER, LogWriter(store), store, silent)
     node = await sandbox.start("gen-0")
     await sandbox.activate(node)
     await sandbox.open(node)

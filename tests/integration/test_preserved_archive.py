@@ -9,7 +9,8 @@ from uuid import uuid4
 import pytest
 
 from ccf_operator.backup.archive import rules
-from ccf_operator.backup.archive.log import ArchiveLog, record_path
+from ccf_operator.backup.archive.log_writer import LogWriter
+from ccf_operator.backup.archive.record_listing import record_path
 from ccf_operator.backup.archive.restoring import restore_archive
 from ccf_operator.backup.archive.signalling import ArchiverSignals, FollowerSignals
 from ccf_operator.backup.opening import open_store
@@ -51,7 +52,7 @@ def service(archive):
 
 
 def fill(archive, service, segments):
-    archive.log = ArchiveLog(archive.store)
+    archive.log = LogWriter(archive.store)
     archive.index()
     for _ in range(segments):
         write(service)
@@ -96,7 +97,7 @@ def test_restore_uses_the_longer_ledger_of_a_location_that_was_filled_twice(arch
 @pytest.mark.parametrize("default_days", [None, 1])
 def test_signals_are_replaced_in_a_locked_bucket(tmp_path, endpoint, default_days):
     create_locked_bucket(endpoint, bucket := uuid4().hex, default_days)
-    log = ArchiveLog(open_store(Location("bank", bucket, endpoint), tmp_path / "keys"))
+    log = LogWriter(open_store(Location("bank", bucket, endpoint), tmp_path / "keys"))
     ship(log)
     for state, has_unusable_image in (("UnusableImage", True), ("Ready", False)):
         ship(log)

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from ccf_operator.backup.archive.log import ArchiveLog
+from ccf_operator.backup.archive.log_writer import LogWriter
 from ccf_operator.backup.opening import open_store
 from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.contract.backup_order import AUTHORITIES, Location
@@ -17,8 +17,8 @@ def test_open_log_follows_a_rotated_ca_bundle(tmp_path):
     for name, value in {**KEYS, AUTHORITIES: former}.items():
         (keys / name).write_text(value)
     with serving_private_bucket(tmp_path) as server:
-        log = ArchiveLog(open_store(Location("bank", BUCKET, server.endpoint), keys, patience=timedelta(seconds=10)))
+        log = LogWriter(open_store(Location("bank", BUCKET, server.endpoint), keys, patience=timedelta(seconds=10)))
         with pytest.raises(StoreFailed, match="InvalidCertificate"):
-            log.refresh()
+            log.refresh_head()
         (keys / AUTHORITIES).write_text(server.authority)
-        assert log.refresh() is None
+        assert log.refresh_head() is None

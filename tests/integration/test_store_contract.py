@@ -12,7 +12,8 @@ import pytest
 
 from ccf_operator.backup.archive import listing_hint
 from ccf_operator.backup.archive.claiming import claim
-from ccf_operator.backup.archive.log import ArchiveLog, Moved
+from ccf_operator.backup.archive.log import Moved
+from ccf_operator.backup.archive.log_writer import LogWriter
 from ccf_operator.backup.object_store import Corrupted
 from ccf_operator.backup.opening import open_store
 from ccf_operator.backup.restoring import NotRestored, restore
@@ -83,20 +84,20 @@ def test_a_manifest_is_never_overwritten(store, volume):
 
 
 def test_an_upload_to_the_archive_loses_to_an_earlier_claim(store):
-    east = ArchiveLog(store)
+    east = LogWriter(store)
     ship(east, 3)
-    report = claim(failover(), ArchiveLog(store))
+    report = claim(failover(), LogWriter(store))
     assert (report.result, report.tx_id) == ("Done", TxID(2, 3))
     with pytest.raises(Moved):
         ship(east)
-    assert east.refresh().ownership.owner.name == "west"
+    assert east.refresh_head().ownership.owner.name == "west"
 
 
 def test_hint_for_listings_can_be_replaced_and_can_be_wrong(store):
-    ship(ArchiveLog(store), 3)
+    ship(LogWriter(store), 3)
     for number in (2, 900):
         listing_hint.write(store.client, number)
-        assert (listing_hint.read(store.client), ArchiveLog(store).refresh().number) == (number, 3)
+        assert (listing_hint.read(store.client), LogWriter(store).refresh_head().number) == (number, 3)
 
 
 def test_a_large_file_is_uploaded_in_parts(store, tmp_path):

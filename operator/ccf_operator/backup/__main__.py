@@ -25,7 +25,8 @@ from ccf_operator.backup.activity import Activity, NoProgress, Result, run_with_
 from ccf_operator.backup.archive.archiving import Archiver
 from ccf_operator.backup.archive.claiming import claim, describe_error
 from ccf_operator.backup.archive.following import Follower
-from ccf_operator.backup.archive.log import ArchiveLog
+from ccf_operator.backup.archive.log import LogReader
+from ccf_operator.backup.archive.log_writer import LogWriter
 from ccf_operator.backup.archive.records import ArchiveDamaged
 from ccf_operator.backup.archive.restoring import restore_archive
 from ccf_operator.backup.archive.serving import read_quorum_age
@@ -197,12 +198,12 @@ def _claim(order: ArchiveOrder, options: argparse.Namespace) -> ArchiveReport:
     return report
 
 
-def _open_for_claim(order: ArchiveOrder, options: argparse.Namespace) -> ArchiveLog:
-    return ArchiveLog(open_store(order.location, options.store, patience=_CLAIM_TIMEOUT))
+def _open_for_claim(order: ArchiveOrder, options: argparse.Namespace) -> LogWriter:
+    return LogWriter(open_store(order.location, options.store, patience=_CLAIM_TIMEOUT))
 
 
 def _follow(order: ArchiveOrder, options: argparse.Namespace) -> ArchiveReport:
-    log = ArchiveLog(open_store(order.location, options.store, patience=_RECORD_TIMEOUT))
+    log = LogReader(open_store(order.location, options.store, patience=_RECORD_TIMEOUT))
     follower = Follower(options.volume, order, log, open_store(order.location, options.store), say)
     signals = FollowerSignals(order, lambda: _open_for_claim(order, options).require_conditional_writes())
     _signal(order, options, lambda store: signals.step(store, follower.report()))

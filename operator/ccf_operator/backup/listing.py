@@ -10,7 +10,7 @@ from collections import deque
 from datetime import timedelta
 from pathlib import Path
 
-from ccf_operator.backup.archive.log import ArchiveLog
+from ccf_operator.backup.archive.log import LogReader
 from ccf_operator.backup.catalog import Catalog, Position, furthest_first
 from ccf_operator.backup.catalog_messages import default_warning, deleted_backups
 from ccf_operator.backup.catalog_reading import Outages, read_catalog
@@ -39,7 +39,7 @@ def list_location(location: Location, mounted: Path) -> Listing:
         catalog = read_catalog(store) if location.prefix else Catalog()  # Backups always have a prefix.
         listing = describe_catalog(catalog)
         try:
-            head = ArchiveLog(store).refresh() if location.prefix else None
+            head = LogReader(store).refresh_head() if location.prefix else None
             listing.archive_tx_id = head.tx_id if head is not None else None
         except (StoreFailed, ValueError) as error:
             listing.archive_error = None if isinstance(error, StoreFailed) and error.is_refusal else str(error)

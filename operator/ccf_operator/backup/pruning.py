@@ -7,7 +7,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from datetime import datetime
 
-from ccf_operator.backup.archive.log import MARKER, ArchiveLog
+from ccf_operator.backup.archive.log import MARKER, LogReader
 from ccf_operator.backup.catalog import Catalog
 from ccf_operator.backup.catalog_reading import Outages, read_catalog, read_expired
 from ccf_operator.backup.manifest import Manifest
@@ -118,7 +118,7 @@ def _delete_unneeded(store: BackupStore, stored: FileListing, now: datetime, pru
 
 def _without_archived(store: BackupStore, unused: FileListing, now: datetime, pruned: Pruned) -> Iterable[str]:
     try:
-        return unreferenced(unused, ArchiveLog(store).needed_indexes(), now)
+        return unreferenced(unused, LogReader(store).needed_indexes(), now)
     except (StoreFailed, ValueError) as error:
         is_denied = isinstance(error, StoreFailed) and error.is_refusal
         if is_denied and all(key != MARKER for key, _ in store.each_object(FILES)):

@@ -13,7 +13,7 @@ from typing import Any
 
 from ccf_operator.api.restore_status import RestoredBackup
 from ccf_operator.api.service_status import LedgerVersions
-from ccf_operator.backup.archive.log import ArchiveLog
+from ccf_operator.backup.archive.log import LogReader
 from ccf_operator.backup.catalog import Position
 from ccf_operator.backup.catalog_messages import choice_required, default_warning, deleted_backups, foreign_warning
 from ccf_operator.backup.catalog_reading import read_catalog
@@ -156,7 +156,7 @@ def _find(store: BackupStore, versions: EarlierVersions, name: str | None, say: 
 def _archive_warning(store: BackupStore, backup: Manifest | None, say: Say) -> str | None:
     """Return a warning if the location's archive continues the backup. No problem of an archive stops a restore."""
     try:
-        head = ArchiveLog(store).refresh()
+        head = LogReader(store).refresh_head()
     except (StoreFailed, OSError, ValueError) as error:
         say("cannot read the archive", why=str(error))
         is_denied = isinstance(error, StoreFailed) and error.is_refusal  # A policy may cover only the backups.

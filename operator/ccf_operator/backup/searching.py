@@ -6,7 +6,7 @@ from collections.abc import Container
 from pathlib import Path
 
 from ccf_operator.api.restore_status import SearchResult
-from ccf_operator.backup.archive.log import ArchiveLog
+from ccf_operator.backup.archive.log import LogReader
 from ccf_operator.backup.catalog_messages import choice_required, describe
 from ccf_operator.backup.catalog_reading import read_catalog
 from ccf_operator.backup.earlier_versions import EarlierVersions
@@ -38,7 +38,7 @@ def search(location: Location, mounted: Path, own_networks: Container[str]) -> t
         return SearchResult.FAILED, choice_required(catalog)
     head, directories = None, [MANIFESTS, EXPIRED, FILES]
     try:
-        head = ArchiveLog(store).refresh()
+        head = LogReader(store).refresh_head()
         directories.append(ARCHIVE)
     except StoreFailed as error:
         if not error.is_refusal:  # A policy may cover only the backups. Every archive also has objects in files/.

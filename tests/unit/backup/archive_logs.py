@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ccf_operator.backup.archive.log import ArchiveLog
+from ccf_operator.backup.archive.log_writer import LogWriter
 from ccf_operator.backup.archive.records import Head, Segment
 from ccf_operator.backup.manifest import Manifest, ServiceIdentity, StoredFile
 from ccf_operator.contract.archive import ArchiveOrder, Site
@@ -22,7 +22,7 @@ def failover(epoch: int | None = 0) -> ArchiveOrder:
     return order_of("west", service=None, fenced_epoch=epoch)
 
 
-def ship(log: ArchiveLog, count: int = 1, **fields: Any) -> None:
+def ship(log: LogWriter, count: int = 1, **fields: Any) -> None:
     """Append segments of one transaction each."""
     order = order_of(**fields)
     for _ in range(count):
@@ -30,7 +30,7 @@ def ship(log: ArchiveLog, count: int = 1, **fields: Any) -> None:
         log.append(order, Segment(service=order.service, first_seqno=seqno, tx_id=f"2.{seqno}"), b"entry\n%d" % seqno)
 
 
-def close_chunk(log: ArchiveLog, seqno: int, services: dict[str, int] | None = None, **fields: Any) -> Head:
+def close_chunk(log: LogWriter, seqno: int, services: dict[str, int] | None = None, **fields: Any) -> Head:
     """Append an index up to `seqno`. `services` has the first seqno of each service."""
     starts, digest = (services or {"first": 1}).items(), f"{seqno:064}"
     manifest = Manifest(

@@ -9,7 +9,8 @@ from obstore.store import LocalStore
 
 from ccf_operator.backup.archive.archiving import Archiver
 from ccf_operator.backup.archive.following import Follower
-from ccf_operator.backup.archive.log import MARKER, ArchiveLog
+from ccf_operator.backup.archive.log import MARKER
+from ccf_operator.backup.archive.log_writer import LogWriter
 from ccf_operator.backup.archive.shipping import hand_over
 from ccf_operator.backup.object_store import BackupStore
 from ccf_operator.backup.store_client import StoreClient
@@ -61,7 +62,7 @@ class Rig:
         self.client = Client(root / "bucket")
         self.store = BackupStore(self.client)
         (root / "standby").mkdir()
-        self.follower = Follower(root / "standby", self.order(site=WEST), ArchiveLog(self.store), self.store, silent)
+        self.follower = Follower(root / "standby", self.order(site=WEST), LogWriter(self.store), self.store, silent)
         self.start()
 
     @property

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from ccf_operator.backup.archive.following import Follower
-from ccf_operator.backup.archive.log import ArchiveLog, record_path
+from ccf_operator.backup.archive.log import LogReader
+from ccf_operator.backup.archive.log_writer import LogWriter
+from ccf_operator.backup.archive.record_listing import record_path
 from ccf_operator.backup.archive.records import Claim, Segment
 from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.ccf.ledger.survey import survey
@@ -50,7 +52,7 @@ class FollowedArchive:
         self.source, self.standby, self.bucket = root / "source", root / "standby", root / "store/bank"
         self.standby.mkdir()
         self.store, self.now, self.fetched = store_in(self.bucket), 0.0, []
-        self.log = ArchiveLog(self.store, lambda: self.now)
+        self.log = LogWriter(self.store, lambda: self.now)
 
     def index(self):
         assert copy(self.source, self.store, order("index", verify=False)).problem is None
@@ -73,7 +75,7 @@ class FollowedArchive:
         self.log.settle(WEST, Claim(fenced_epoch=self.log.head.ownership.epoch))
 
     def follower(self, **changes):
-        log = ArchiveLog(self.store, lambda: self.now)
+        log = LogReader(self.store, lambda: self.now)
         return Follower(self.standby, WEST.model_copy(update=changes), log, self.store, self.say, lambda: self.now)
 
     def say(self, event, **fields):

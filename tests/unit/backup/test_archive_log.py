@@ -10,7 +10,9 @@ import pytest
 from ccf_operator.backup.__main__ import main
 from ccf_operator.backup.archive import records
 from ccf_operator.backup.archive.claiming import claim
-from ccf_operator.backup.archive.log import DELETION_DELAY, ArchiveLog, Moved, record_path
+from ccf_operator.backup.archive.log import DELETION_DELAY, Moved
+from ccf_operator.backup.archive.log_writer import LogWriter
+from ccf_operator.backup.archive.record_listing import record_path
 from ccf_operator.backup.archive.records import ArchiveDamaged, Claim, Handover, Record, Segment
 from ccf_operator.backup.archive.rules import Outdated, Refused, Superseded
 from ccf_operator.backup.opening import open_store
@@ -56,7 +58,7 @@ def numbers(bucket):
 
 
 def seqnos(log, after=None):
-    return [segment.first_seqno for segment, _ in log.segments(log.refresh(), after)]
+    return [segment.first_seqno for segment, _ in log.segments(log.refresh_head(), after)]
 
 
 def compact(log, bucket):
@@ -81,7 +83,7 @@ def test_record_of_version_1_keeps_its_stored_form():
 def test_segment_and_idle_poll_each_cost_one_request(east, connection):
     ship(east, 10)
     east.compact()
-    east.refresh()
+    east.refresh_head()
     assert connection.requests == {"PUT": 10, "GET": 1}
 
 
@@ -129,7 +131,7 @@ def test_record_that_does_not_continue_the_ledger_is_refused(east, west, append)
     head = close_chunk(east, 8, {"first": 1, "second": 6})
     with pytest.raises(Refused):
         append(east)
-    assert west.refresh() == head
+    assert west.refresh_head() == head
 
 
 @pytest.mark.parametrize("fault", Upload)
@@ -210,7 +212,7 @@ def test_standby_cannot_claim_an_empty_archive(west, bucket):
 @pytest.mark.parametrize("change", [Claim(service="first"), Segment(service="first", first_seqno=6, tx_id="2.6")])
 def test_recreated_record_misleads_neither_its_writer_nor_a_reader(east, west, connection, bucket, change):
     reader, paused_at = connection.open_log(), bucket.now
-    reader.refresh()
+    reader.refresh_head()
     claim(failover(), west)
     ship(west, 2, name="west", attempt=2)
     close_chunk(west, 7, name="west", attempt=2)
@@ -220,11 +222,11 @@ def test_recreated_record_misleads_neither_its_writer_nor_a_reader(east, west, c
     with pytest.raises(Moved):
         east.append(order_of(), change)
     assert numbers(bucket) == [6, 8, 9]
-    assert east.head == reader.refresh() == west.head
+    assert east.head == reader.refresh_head() == west.head
 
 
 def test_reader_that_compaction_overtakes_reports_no_damage(east, west, bucket):
-    head = west.refresh()
+    head = west.refresh_head()
     close_chunk(east, 5)
     compact(east, bucket)
     with pytest.raises(Moved):
@@ -256,7 +258,8 @@ def test_nothing_is_appended_after_a_record_of_a_newer_format(east, bucket):
 
 
 def test_bucket_that_forbids_deletion_needs_few_requests(east, connection, bucket, monkeypatch):
-    monkeypatch.setattr("ccf_operator.backup.archive.log._PAGE", 5)
+    monkeypatch.setattr("ccf_operator.backup.archive.record_listing.PAGE", 5)
+    monkeypatch.setattr("ccf_operator.backup.archive.compaction.PAGE", 5)
     bucket.page_size, digest = 5, ""
     bucket.objects |= dict.fromkeys(map(record_path, range(6, 1002)), b"")
     for number in (1002, 1003):
@@ -268,7 +271,7 @@ def test_bucket_that_forbids_deletion_needs_few_requests(east, connection, bucke
         raise StoreFailed(Failure.ACCESS_DENIED, "No.")
 
     connection.delete, log = refuse, connection.open_log()
-    assert log.refresh().number == 1003
+    assert log.refresh_head().number == 1003
     close_chunk(log, 5)
     compact(log, bucket)
     assert connection.requests["DELETE"] == 1
@@ -288,7 +291,7 @@ def test_only_a_site_needs_conditional_writes(tmp_path, refusal):
         keys = mounted_keys(tmp_path)
         s3.refuse = lambda request: refusal if "if-none-match" in request.headers else None
         assert run("east") == (1, "NoConditionalWrites", None)
-        ship(ArchiveLog(open_store(s3.location(), keys)), name=None)
+        ship(LogWriter(open_store(s3.location(), keys)), name=None)
         assert run(None) == (0, "Done", TxID(2, 1))
         assert sorted(s3.objects) == [f"bank/{record_path(1)}", "bank/archive/probe"]
 
@@ -307,7 +310,7 @@ def test_rejected_condition_is_not_dropped_after_the_probe(east, connection, buc
 @pytest.mark.parametrize("is_damaged", [True, False])
 def test_old_files_are_deleted_only_if_no_branch_of_the_archive_needs_them(tmp_path, has_schedule, is_damaged):
     store = store_in(tmp_path / "store")
-    log = ArchiveLog(store)
+    log = LogWriter(store)
     for seqno, services in ((3, None), (5, None), (8, {"first": 1, "second": 4})):
         store.client.put(f"files/{seqno:064}", b"x")
         os.utime(tmp_path / f"store/files/{seqno:064}", (0, 0))

@@ -12,7 +12,8 @@ from ccf_operator.backup.archive.archiving import OWNER_CHECK_INTERVAL
 from ccf_operator.backup.archive.auditing import AUDIT_INTERVAL
 from ccf_operator.backup.archive.claiming import claim
 from ccf_operator.backup.archive.indexing import Indexer
-from ccf_operator.backup.archive.log import ArchiveLog, record_path
+from ccf_operator.backup.archive.log_writer import LogWriter
+from ccf_operator.backup.archive.record_listing import record_path
 from ccf_operator.backup.archive.records import ArchiveDamaged
 from ccf_operator.backup.archive.restoring import restore_archive
 from ccf_operator.backup.store_errors import Archived, StoreFailed
@@ -79,7 +80,7 @@ def restored(rig):
 
 
 def fail_over(rig):
-    report = claim(rig.order(site=WEST, fenced_epoch=0), ArchiveLog(rig.store))
+    report = claim(rig.order(site=WEST, fenced_epoch=0), LogWriter(rig.store))
     assert report.result is Result.DONE
     return report
 
@@ -148,7 +149,7 @@ def test_failover_during_a_repair_wins_and_loses_nothing(rig, monkeypatch, numbe
     rig.client.create = create_after_the_claim
     with pytest.raises(rules.Superseded):
         audit(rig)
-    assert (ArchiveLog(rig.store).refresh().number, rig.followed()) == (number, rig.end)
+    assert (LogWriter(rig.store).refresh_head().number, rig.followed()) == (number, rig.end)
 
 
 def test_unreadable_claim_is_not_repaired(rig):

@@ -13,7 +13,7 @@ from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.backup.archive import live_ledger, rules, shipping
 from ccf_operator.backup.archive.archiving import OWNER_CHECK_INTERVAL, REOPEN_INTERVAL
 from ccf_operator.backup.archive.claiming import claim
-from ccf_operator.backup.archive.log import ArchiveLog
+from ccf_operator.backup.archive.log_writer import LogWriter
 from ccf_operator.backup.object_store import BackupStore
 from ccf_operator.backup.pruning import delete_unneeded_files
 from ccf_operator.backup.store_errors import StoreFailed
@@ -221,7 +221,7 @@ def test_damaged_entries_are_not_shipped(rig: Rig, is_closed: bool) -> None:
 
 def test_idle_archiver_notices_a_failover(rig: Rig) -> None:
     rig.step()
-    assert claim(rig.order(site=WEST, fenced_epoch=0), ArchiveLog(rig.store)).result is Result.DONE
+    assert claim(rig.order(site=WEST, fenced_epoch=0), LogWriter(rig.store)).result is Result.DONE
     with pytest.raises(rules.Superseded):
         rig.step(OWNER_CHECK_INTERVAL)
 

@@ -8,7 +8,7 @@ from unittest.mock import Mock
 import pytest
 
 from ccf_operator.backup.archive.deleted_end import deleted_numbers, end_of_newest_log, reaches_further
-from ccf_operator.backup.archive.log import record_path
+from ccf_operator.backup.archive.record_listing import record_path
 from ccf_operator.backup.archive.records import Head
 from ccf_operator.model.txid import TxID
 from unit.backup.copies import NOON
@@ -30,7 +30,7 @@ def test_exactly_the_higher_numbers_are_listed(after):
 @pytest.mark.parametrize(("minutes", "end"), [([5], 1), ([5, 5, 6], 3), ([5, 6, 7, 1, 2], 3), ([5, 1, 2], 1)])
 def test_the_newest_log_ends_before_the_records_of_an_older_one(minutes, end):
     records = {number: Mock(head=head(minute=minute)) for number, minute in enumerate(minutes, 1)}
-    assert end_of_newest_log(Mock(readable=records.get), list(records)) is records[end]
+    assert end_of_newest_log(Mock(get_if_intact=records.get), list(records)) is records[end]
 
 
 @pytest.mark.parametrize(

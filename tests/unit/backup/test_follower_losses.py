@@ -13,7 +13,8 @@ import pytest
 
 from ccf_operator.backup.archive.claiming import claim
 from ccf_operator.backup.archive.following import RECHECK_SECONDS
-from ccf_operator.backup.archive.log import ArchiveLog, record_path
+from ccf_operator.backup.archive.log_writer import LogWriter
+from ccf_operator.backup.archive.record_listing import record_path
 from ccf_operator.backup.manifest import StoredFile, digest_end
 from ccf_operator.backup.parallel import map_ahead
 from ccf_operator.ccf.ledger.unfinished import clean_copy
@@ -59,7 +60,7 @@ def add_segments(archive, service, count):
 
 def empty(archive):
     shutil.rmtree(archive.bucket / "archive")
-    archive.log = ArchiveLog(archive.store, lambda: archive.now)
+    archive.log = LogWriter(archive.store, lambda: archive.now)
     archive.now += 60
 
 
@@ -86,7 +87,7 @@ def test_standby_takes_over_without_a_record_that_it_has_applied(archive, follow
     archive.now += RECHECK_SECONDS
     follower = archive.follower() if restarts else follower
     assert follower.step().error is None
-    assert claim(WEST.model_copy(update={"fenced_epoch": 0}), ArchiveLog(archive.store)).error is None
+    assert claim(WEST.model_copy(update={"fenced_epoch": 0}), LogWriter(archive.store)).error is None
     assert follower.step().annotation.high_water_mark == END
     assert entries_of(archive.standby) == entries_of(archive.source)
 

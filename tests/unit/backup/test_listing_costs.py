@@ -47,7 +47,7 @@ class CreateOnly(Versioned):
 def archive_chunk(connection, segments, **fields):
     """Run a new archiver until it has compacted one chunk."""
     log = connection.open_log()
-    log.refresh()
+    log.refresh_head()
     ship(log, segments, **fields)
     close_chunk(log, log.head.seqno, **fields)
     for _ in range(segments):
@@ -75,8 +75,8 @@ def test_wrong_hint_hides_no_record_from_a_reader_or_from_compaction(hint):
     connection = Versioned()
     connection.bucket.objects[listing_hint.PATH] = hint
     ship(connection.open_log(), 3)
-    assert connection.open_log().refresh().number == 3
-    assert archive_chunk(connection, 7).listed(1) == {10, 11}
+    assert connection.open_log().refresh_head().number == 3
+    assert archive_chunk(connection, 7).stored_numbers(1) == {10, 11}
 
 
 def test_idle_follower_lists_rarely_but_sees_a_new_record_immediately():
@@ -85,12 +85,12 @@ def test_idle_follower_lists_rarely_but_sees_a_new_record_immediately():
     log = connection.open_log()
     for _ in range(50):
         connection.bucket.now += timedelta(seconds=1)
-        log.refresh()
+        log.refresh_head()
     ship(writer)
-    assert (log.refresh(), connection.requests["LIST"]) == (writer.head, 4)
+    assert (log.refresh_head(), connection.requests["LIST"]) == (writer.head, 4)
 
     ship(writer)
     connection.may_read = False
     connection.bucket.now += timedelta(seconds=LISTING_LIFETIME)
     with pytest.raises(StoreFailed):
-        log.refresh()
+        log.refresh_head()

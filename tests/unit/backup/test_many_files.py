@@ -13,7 +13,8 @@ import pytest
 from ccf_operator.backup import verification
 from ccf_operator.backup.archive import local_ledger, records, shipping
 from ccf_operator.backup.archive.archiving import REOPEN_INTERVAL
-from ccf_operator.backup.archive.log import ArchiveLog, record_path
+from ccf_operator.backup.archive.log_writer import LogWriter
+from ccf_operator.backup.archive.record_listing import record_path
 from ccf_operator.backup.incremental import NO_BASE, with_checkpoint
 from ccf_operator.backup.manifest import BadManifest, digest_manifest, dump, files_of, load
 from ccf_operator.backup.parallel import transfers
@@ -82,15 +83,15 @@ def test_further_manifest_of_a_ledger_shares_its_chunks():
 
 def test_long_index_is_streamed_and_checked(tmp_path):
     manifest = long_backup(5000)
-    ArchiveLog(store_in(tmp_path)).append_index(order_of(), manifest)
-    log = ArchiveLog(store_in(tmp_path))
-    assert log.manifest(log.refresh()).files == manifest.files
+    LogWriter(store_in(tmp_path)).append_index(order_of(), manifest)
+    log = LogWriter(store_in(tmp_path))
+    assert log.manifest(log.refresh_head()).files == manifest.files
     assert len(log.newest.body) < 100_000
     stored = (tmp_path / record_path(1)).read_bytes()
     assert stored.endswith(dump(manifest))
     assert records.dump(log.newest)[1] == stored
     flip_bit(tmp_path / record_path(1), 500_000)
-    assert log.readable(1) is None
+    assert log.get_if_intact(1) is None
 
 
 def test_listing_does_not_find_a_digest_across_two_fields():
@@ -153,7 +154,7 @@ def test_follower_of_a_long_ledger_saves_its_checkpoint_rarely_and_at_the_end(ri
     rig.step()
     assert rig.followed() == rig.end
     assert read_verified(rig.root / "standby").skipped == 4
-    ArchiveLog(rig.store).settle(rig.order(site=WEST), records.Claim(fenced_epoch=0))
+    LogWriter(rig.store).settle(rig.order(site=WEST), records.Claim(fenced_epoch=0))
     rig.followed()
     assert read_verified(rig.root / "standby").skipped == 5
 
@@ -194,7 +195,7 @@ def test_manifest_with_other_whitespace_after_its_chunks_is_read():
 
 @pytest.mark.parametrize(("has_digest", "error"), [(True, NewerFormat), (False, records.ArchiveDamaged)])
 def test_long_index_of_a_later_release_is_not_mistaken_for_damage(tmp_path, has_digest, error):
-    ArchiveLog(store_in(tmp_path)).append_index(order_of(), long_backup(600))
+    LogWriter(store_in(tmp_path)).append_index(order_of(), long_backup(600))
     line, rest = (tmp_path / record_path(1)).read_bytes().split(b"\n", 1)
     rest = rest.replace(b'"version":1', b'"version":99').replace(b'"end"', b'"tail"')
     content = (hashlib.sha256(rest).hexdigest().encode() if has_digest else line) + b"\n" + rest

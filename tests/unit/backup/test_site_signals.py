@@ -8,7 +8,7 @@ import pytest
 
 from ccf_operator.backup.archive import rules
 from ccf_operator.backup.archive.claiming import claim
-from ccf_operator.backup.archive.log import record_path
+from ccf_operator.backup.archive.record_listing import record_path
 from ccf_operator.backup.archive.serving import quorum_age
 from ccf_operator.backup.archive.signalling import ArchiverSignals, FollowerSignals
 from ccf_operator.backup.store_errors import Archived, StoreFailed
@@ -56,7 +56,7 @@ class East:
     def follow(self, lag=0, test_claim=lambda: None, **order):
         """Return the report of a new follower."""
         log = Connection(self.bucket).open_log()
-        report = rules.describe(log.refresh()).model_copy(update={"lag_seconds": lag})
+        report = rules.describe(log.refresh_head()).model_copy(update={"lag_seconds": lag})
         signals = FollowerSignals(order_of("west", **order), test_claim)
         signals.step(log.signals, report)
         return signals.complete(report)
@@ -157,7 +157,7 @@ def test_heartbeat_keeps_the_end_of_lost_records_for_the_warning_of_a_restore():
     east.beat()
     del east.bucket.objects[record_path(2)]
     east.log = Connection(east.bucket).open_log()
-    east.log.refresh()
+    east.log.refresh_head()
     east.restart()
     east.beat()
     assert east.log.signals.read(Heartbeat).tx_id.seqno == 2

@@ -32,7 +32,7 @@ def archive(release, recorded, tmp_path):
 
 
 def test_head_loses_no_value(archive, recorded):
-    assert list(lost(recorded["head"], archive.log.refresh().model_dump(mode="json", by_alias=True))) == []
+    assert list(lost(recorded["head"], archive.log.refresh_head().model_dump(mode="json", by_alias=True))) == []
 
 
 def test_restore_returns_every_entry(archive, recorded, tmp_path):
@@ -55,5 +55,5 @@ def test_standby_keeps_its_copy_and_finishes_its_promotion(archive, recorded):
 
 def test_failover_continues_the_log(archive, recorded):
     archive.log.settle(EAST, Claim(fenced_epoch=recorded["head"]["ownership"]["epoch"]))
-    head = archive.log.refresh()
+    head = archive.log.refresh_head()
     assert (head.number, head.ownership.owner) == (recorded["head"]["number"] + 1, EAST.site)

@@ -9,7 +9,7 @@ import pytest
 
 from ccf_operator.api.compatibility import to_stored
 from ccf_operator.api.status import Phase
-from ccf_operator.backup.archive.log import ArchiveLog
+from ccf_operator.backup.archive.log_writer import LogWriter
 from ccf_operator.backup.archive.signalling import is_copy, is_written_by_alias
 from ccf_operator.backup.restoring import restore
 from ccf_operator.backup.verification import verify_stored
@@ -89,7 +89,7 @@ def test_an_archive_annotation_loses_no_value(release) -> None:
 @pytest.mark.parametrize("release", releases_with("signals.json"))
 def test_site_signals_lose_no_value_and_still_match_their_location(release, tmp_path) -> None:
     bucket = shutil.copytree(FIXTURES / release / "archive/store/bank", tmp_path / "bank")
-    signals = ArchiveLog(store_in(bucket)).signals
+    signals = LogWriter(store_in(bucket)).signals
     found = {kind.name: signals.read(kind).model_dump(mode="json", by_alias=True) for kind in (Heartbeat, Standbys)}
     assert list(lost(read(release, "signals.json"), found)) == []
     assert not is_copy(signals.read(Heartbeat), WEST)
@@ -99,7 +99,7 @@ def test_site_signals_lose_no_value_and_still_match_their_location(release, tmp_
 @pytest.mark.parametrize("release", releases_with("challenge.json"))
 def test_archive_challenge_loses_no_value(release, tmp_path) -> None:
     bucket = shutil.copytree(FIXTURES / release / "archive/store/bank", tmp_path / "bank")
-    challenge = ArchiveLog(store_in(bucket)).signals.read(Challenge)
+    challenge = LogWriter(store_in(bucket)).signals.read(Challenge)
     assert list(lost(read(release, "challenge.json"), challenge.model_dump(mode="json", by_alias=True))) == []
 
 

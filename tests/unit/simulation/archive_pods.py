@@ -14,7 +14,8 @@ from ccf_operator.backup.archive import damage, rules
 from ccf_operator.backup.archive.archiving import OWNER_CHECK_INTERVAL
 from ccf_operator.backup.archive.claiming import claim, describe_error
 from ccf_operator.backup.archive.expiry import WATCH
-from ccf_operator.backup.archive.log import ArchiveLog, Moved
+from ccf_operator.backup.archive.log import Moved
+from ccf_operator.backup.archive.log_writer import LogWriter
 from ccf_operator.backup.archive.records import ArchiveDamaged, Handover, Head, Segment
 from ccf_operator.backup.archive.replica import end_of_service
 from ccf_operator.backup.archive.signalling import ArchiverSignals, FollowerSignals
@@ -51,7 +52,7 @@ def store_chunks(connection: Connection, ledger: Log, versions: LedgerVersions |
     )
 
 
-def read_ledger(connection: Connection, log: ArchiveLog, head: Head) -> Log:
+def read_ledger(connection: Connection, log: LogWriter, head: Head) -> Log:
     """Return the ledger that an archive has in the state `head`."""
     manifest = log.manifest(head)
     try:
@@ -67,10 +68,10 @@ def read_ledger(connection: Connection, log: ArchiveLog, head: Head) -> Log:
     return ledger
 
 
-def _check_nothing_is_lost(own: Log, log: ArchiveLog, volume: str) -> None:
+def _check_nothing_is_lost(own: Log, log: LogWriter, volume: str) -> None:
     """Refuse an archive that lacks transactions of a follower's volume, even in its abandoned branches."""
     head = log.head
-    branches = chain([head], (log.read(last).head for _, last in head.abandoned)) if head is not None else ()
+    branches = chain([head], (log.read_linked(last).head for _, last in head.abandoned)) if head is not None else ()
     if own and not any(end_of_service(log, end, service_of(own)) >= len(own) for end in branches):
         raise ArchiveDamaged(
             f"The archive does not contain TxID {last_tx_id(own)} of this volume. "
@@ -202,11 +203,11 @@ class ArchivePod:
     def _refresh_writer(self) -> None:
         """Read the archive's state, and open the log again if its newest record is lost."""
         with suppress(ArchiveDamaged):
-            self.log.refresh()
+            self.log.refresh_head()
             if not self.log.has_lost_head():
                 return
         log = self.connection.open_log()
-        log.resume(self.log.newest)
+        log.repair_head(self.log.newest)
         self.log = log
 
     def _repair(self, ledger: Log) -> None:
@@ -241,7 +242,7 @@ class ArchivePod:
         ledger = read_lineage(volume.generations[one] for one in lineage) or []
         if last_tx_id(ledger) != order.tx_id:
             raise rules.Refused(f"The ledger does not end at {order.tx_id}.")
-        self.log.refresh()
+        self.log.refresh_head()
         self._repair(ledger)
         self._ship(ledger)
         handover = Handover(service=order.service, tx_id=order.tx_id, root=ledger[-1].what, to_site=order.to_site)
@@ -253,10 +254,10 @@ class ArchivePod:
             self.log.forget_lost_head()
             self._checked_at = self.ticked_at
         try:
-            return self.log.refresh()
+            return self.log.refresh_head()
         except ArchiveDamaged:
             self.log.forget_lost_head()
-            return self.log.refresh()
+            return self.log.refresh_head()
 
     def _follow(self) -> ArchiveReport:
         order = self.order

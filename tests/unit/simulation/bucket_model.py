@@ -9,7 +9,7 @@ from enum import Enum, auto
 from types import SimpleNamespace
 from typing import Any, cast
 
-from ccf_operator.backup.archive.log import ArchiveLog
+from ccf_operator.backup.archive.log_writer import LogWriter
 from ccf_operator.backup.object_store import BackupStore
 from ccf_operator.backup.store_client import Listed, StoreClient
 from ccf_operator.backup.store_errors import StoreFailed
@@ -81,8 +81,8 @@ class Connection(StoreClient):
         self.next_uploads: list[Upload] = []
         self.requests = Counter[str]()
 
-    def open_log(self) -> ArchiveLog:
-        log = ArchiveLog(BackupStore(self), self.bucket.seconds)
+    def open_log(self) -> LogWriter:
+        log = LogWriter(BackupStore(self), self.bucket.seconds)
         log.signals.now = self.bucket.clock
         return log
 

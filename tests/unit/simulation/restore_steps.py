@@ -61,4 +61,4 @@ def open_without_bucket(site):
 
 
 def head_of(site):
-    return Connection(site.bucket).open_log().refresh()
+    return Connection(site.bucket).open_log().refresh_head()

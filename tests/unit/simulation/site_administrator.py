@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ccf_operator.api.decision import Action
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.site_status import SiteRole
-from ccf_operator.backup.archive.log import RECORD_PATH
+from ccf_operator.backup.archive.record_listing import RECORD_PATH
 from ccf_operator.contract.archive import Task
 from ccf_operator.domain.observation import DecisionView
 from unit.simulation.bucket_model import Bucket

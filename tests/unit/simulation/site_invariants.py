@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from ccf_operator.api.decision import Action, DecisionState
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.backup.archive import records
-from ccf_operator.backup.archive.log import RECORD_PATH, record_path
+from ccf_operator.backup.archive.record_listing import RECORD_PATH, record_path
 from ccf_operator.backup.archive.records import Claim, Handover, Head, Record
 from ccf_operator.domain.backup_text import restored_backups
 from unit.simulation.bucket_model import Bucket

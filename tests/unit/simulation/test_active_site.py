@@ -41,7 +41,7 @@ def reach(site: Site, reason: Reason) -> None:
 
 
 def head_of(site: Site) -> Head:
-    return Connection(site.bucket).open_log().refresh()
+    return Connection(site.bucket).open_log().refresh_head()
 
 
 def claim_as_west(site: Site, *, fenced: bool = True) -> Result:
@@ -182,7 +182,7 @@ def test_destination_that_changes_while_the_service_is_down_is_not_claimed(is_ch
         site.decide(Action.APPROVE)
         assert_reopens(site)
         wait(site, 2)
-        assert Connection(empty).open_log().refresh().service == site.status.service.public_key
+        assert Connection(empty).open_log().refresh_head().service == site.status.service.public_key
 
 
 def test_destination_that_changes_while_the_service_runs_needs_no_approval() -> None:
@@ -400,7 +400,7 @@ def test_switchover_hands_over_the_commits_that_the_archiver_missed(mode: str, c
     assert site.processes() == []
     assert_gives_way(site, Reason.HANDED_OVER)
     log = site.connection.open_log()
-    assert read_ledger(site.connection, log, log.refresh()) == list(site.committed.values())
+    assert read_ledger(site.connection, log, log.refresh_head()) == list(site.committed.values())
     assert f"all transactions up to {log.head.tx_id}" in site.status.history[0].message
     assert claim_as_west(site, fenced=False) is Result.DONE
 

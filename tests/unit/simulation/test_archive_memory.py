@@ -337,7 +337,7 @@ def test_new_address_of_the_same_bucket_does_not_close_the_archive():
     east.archive.spec.destination.s3.endpoint = "https://alias.example"
     for _ in range(8):
         east.reconcile()
-        assert Connection(east.bucket).open_log().refresh().ownership.owner.departure is None
+        assert Connection(east.bucket).open_log().refresh_head().ownership.owner.departure is None
     kill(east)
     reconcile_until(east, lambda: is_awaiting_members(east))
 
@@ -348,7 +348,7 @@ def test_waiting_recovery_without_a_site_obeys_a_takeover():
     kill(old)
     reconcile_until(old, lambda: old.status.reason == "ApprovalRequired")
     log = Connection(old.bucket).open_log()
-    order = failover().model_copy(update={"fenced_epoch": log.refresh().ownership.epoch})
+    order = failover().model_copy(update={"fenced_epoch": log.refresh_head().ownership.epoch})
     assert claim(order, log).result is Result.DONE
     run(old, after=86_400).run_to_completion(rounds=1, decides=True)
     assert not is_awaiting_members(run(old))

@@ -1,6 +1,6 @@
 """The runbook's steps for a standby whose volumes have transactions that the bucket has lost."""
 
-from ccf_operator.backup.archive.log import record_path
+from ccf_operator.backup.archive.record_listing import record_path
 from ccf_operator.model.labels import ARCHIVE_ANNOTATION
 from unit.simulation.bucket_model import Bucket, Connection
 from unit.simulation.site_steps import adopt_as_another_network, assert_stays_down, change, commit, fence, run, sites
@@ -11,7 +11,7 @@ def test_recreated_network_recovers_the_volumes_of_its_standby_after_a_failover(
     ledger = commit(east)
     run(west)
     fence(east)
-    while (head := Connection(east.bucket).open_log().refresh()).seqno == len(ledger):
+    while (head := Connection(east.bucket).open_log().refresh_head()).seqno == len(ledger):
         del east.bucket.objects[record_path(head.number)]
     assert run(west, after=90).status.archive.token is None
 
@@ -20,7 +20,7 @@ def test_recreated_network_recovers_the_volumes_of_its_standby_after_a_failover(
     west.fail_over("east")
     west.run_to_completion(rounds=8, decides=True)
     assert west.leader().log[: len(ledger)] == ledger
-    assert Connection(east.bucket).open_log().refresh().service == west.status.service.public_key
+    assert Connection(east.bucket).open_log().refresh_head().service == west.status.service.public_key
 
 
 def test_volumes_without_their_annotation_start_a_new_archive_if_the_bucket_is_lost():

@@ -82,7 +82,7 @@ def test_switchover_continues_if_the_standby_loses_its_status_after_the_claim():
     ledger = commit(east)
     east.switch_over("west")
     run(run(east))
-    reconcile_until(west, lambda: Connection(west.bucket).open_log().refresh().ownership.owner.name == "west")
+    reconcile_until(west, lambda: Connection(west.bucket).open_log().refresh_head().ownership.owner.name == "west")
     west.lose_status()
     assert_recovers(west, ledger)
 
@@ -184,7 +184,7 @@ def test_handover_is_not_accepted_from_a_copy():
     (copy := Bucket()).objects.update(east.bucket.objects)
     west.change_destination(copy)
     assert_stays_down(west, "AwaitingTakeover")
-    assert Connection(copy).open_log().refresh().ownership.handed_to == "west"
+    assert Connection(copy).open_log().refresh_head().ownership.handed_to == "west"
 
 
 @with_and_without_standby

@@ -198,7 +198,7 @@ _MUTATIONS = {
     ),
     "an index replaces segments that it does not cover": (
         _script("west follows", *[*["write"] * 5, ("run", EAST, 2)] * 2),
-        {"ccf_operator.backup.archive.log.bisect_right": lambda numbers, *_, key: len(numbers)},
+        {"ccf_operator.backup.archive.log_writer.bisect_right": lambda numbers, *_, key: len(numbers)},
         "the archive's ledger ends at",
     ),
     "a clone counts as the owner": (

@@ -30,7 +30,7 @@ def test_standing_approval_keeps_the_transactions_of_an_archive_that_returns(sit
     reconcile_until(site, lambda: site.status.reason == reason and site.status.attempt.claim.problem)
     site.connection.is_down = False
     reconcile_until(site, lambda: has_winner(site))
-    assert site.status.attempt.winner.tx_id == Connection(site.bucket).open_log().refresh().tx_id
+    assert site.status.attempt.winner.tx_id == Connection(site.bucket).open_log().refresh_head().tx_id
 
 
 def test_standing_approval_continues_without_a_lost_archive_and_records_that(site):

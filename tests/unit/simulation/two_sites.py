@@ -94,7 +94,7 @@ class TwoSites:
             connection = Connection(bucket)
             log = connection.open_log()
             with suppress(ArchiveDamaged):
-                return read_ledger(connection, log, head) if (head := log.refresh()) is not None else []
+                return read_ledger(connection, log, head) if (head := log.refresh_head()) is not None else []
         return []
 
     def note(self, site: Site, what: str, detail: object = "") -> None:

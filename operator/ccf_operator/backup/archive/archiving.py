@@ -13,7 +13,8 @@ from ccf_operator.backup.archive import rules
 from ccf_operator.backup.archive.auditing import Auditor
 from ccf_operator.backup.archive.claiming import describe_error
 from ccf_operator.backup.archive.live_ledger import NotWritten
-from ccf_operator.backup.archive.log import ArchiveLog, Moved
+from ccf_operator.backup.archive.log import Moved
+from ccf_operator.backup.archive.log_writer import LogWriter
 from ccf_operator.backup.archive.records import ArchiveDamaged, Record
 from ccf_operator.backup.archive.shipping import Shipper
 from ccf_operator.backup.object_store import BackupStore, Corrupted, digest_file
@@ -66,7 +67,7 @@ class Archiver:
     def _open(self, known: Record | None) -> None:
         self._store, self._known = self._open_store(), known
         self._store.client.parallel_parts = 1  # This pod runs permanently, so memory matters more than speed.
-        self.log = ArchiveLog(self._store, self._clock)
+        self.log = LogWriter(self._store, self._clock)
         self._shipper: Shipper | None = None
         self._opened_at = self._failing_since = self._clock()
         self._checked_at = -inf
@@ -164,7 +165,7 @@ class Archiver:
                 self._say("repairing", why="The newest record of the archive was deleted or replaced.")
                 self._open(self.log.newest)
             if self._shipper is None:
-                self.log.resume(self._known)
+                self.log.repair_head(self._known)
             self._checked_at = self._clock()
         rules.check_writer(self.log.head, self._order)
         if self._order.site.name is not None:
@@ -172,7 +173,7 @@ class Archiver:
 
     def _is_newest_intact(self, shipper: Shipper) -> bool:
         with suppress(ArchiveDamaged):
-            self.log.refresh()
+            self.log.refresh_head()
             return not shipper.has_lost_head()
         return False
 

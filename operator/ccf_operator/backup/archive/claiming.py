@@ -6,7 +6,7 @@ from contextlib import suppress
 
 from ccf_operator.backup.archive import rules
 from ccf_operator.backup.archive.expiry import hold_claim
-from ccf_operator.backup.archive.log import ArchiveLog, NoConditionalWrites
+from ccf_operator.backup.archive.log_writer import LogWriter, NoConditionalWrites
 from ccf_operator.backup.archive.records import ArchiveDamaged, Claim, Head
 from ccf_operator.backup.archive.signalling import is_copy, is_written_by_alias
 from ccf_operator.backup.store_errors import StoreFailed
@@ -21,7 +21,7 @@ _RESULTS: dict[type[Exception], Result] = {
 }
 
 
-def claim(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport:
+def claim(order: ArchiveOrder, log: LogWriter) -> ArchiveReport:
     """Claim the archive, and report its final end. Without a site or confirmed fencing, only read the end.
 
     While the result is Working, call this again with the same log.
@@ -40,16 +40,16 @@ def claim(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport:
         return describe_error(error, log.head)
 
 
-def read_owner(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport:
+def read_owner(order: ArchiveOrder, log: LogWriter) -> ArchiveReport:
     """Report the end of the archive, and write nothing. Raises Refused if the order's service must not run."""
-    head = log.refresh()
+    head = log.refresh_head()
     if order.service is None:  # A network without a service cannot be superseded.
         return _with_signs_of_life(order, log, _describe_end(order, log))
     rules.check_owner(head, order)
     return _describe_end(order, log)
 
 
-def write_claim(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport:
+def write_claim(order: ArchiveOrder, log: LogWriter) -> ArchiveReport:
     """Append the claim, unless it is already in effect. Raises Refused if the archive does not permit it."""
     is_automatic_promotion = order.service is None and order.fenced_epoch is None
     if is_automatic_promotion and is_copy(log.signals.read(Heartbeat), order):
@@ -61,9 +61,9 @@ def write_claim(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport:
     return report
 
 
-def close_location(order: ArchiveOrder, log: ArchiveLog) -> None:
+def close_location(order: ArchiveOrder, log: LogWriter) -> None:
     """Close a location that the site has left. Raises Refused if another site has taken over there, or may have."""
-    head = log.refresh()
+    head = log.refresh_head()
     if head is not None and rules.is_owner(head, order):
         if not is_written_by_alias(log.signals, order):
             log.settle(order, Claim(service=order.service))
@@ -78,13 +78,13 @@ def close_location(order: ArchiveOrder, log: ArchiveLog) -> None:
         rules.check_owner(head, order)
 
 
-def _describe_end(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport:
+def _describe_end(order: ArchiveOrder, log: LogWriter) -> ArchiveReport:
     report = rules.describe(log.head, Result.DONE)
     report.has_successor = (log.head is not None and order.service in log.head.services[:-1]) or None
     return report
 
 
-def _with_signs_of_life(order: ArchiveOrder, log: ArchiveLog, report: ArchiveReport) -> ArchiveReport:
+def _with_signs_of_life(order: ArchiveOrder, log: LogWriter, report: ArchiveReport) -> ArchiveReport:
     """Add when and where the owner was last active. A failure to read that must not hide the owner."""
     if (head := log.head) is None:
         return report

@@ -10,7 +10,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import partial
 
-from ccf_operator.backup.archive.log import ArchiveLog, record_path
+from ccf_operator.backup.archive.log import LogReader
+from ccf_operator.backup.archive.record_listing import record_path
 from ccf_operator.backup.archive.records import ArchiveDamaged, Head
 from ccf_operator.backup.parallel import map_in_parallel
 
@@ -31,7 +32,7 @@ def needed_records(head: Head) -> range:
     return range(max(1, head.start - 1), head.number + 1)
 
 
-def damaged_records(log: ArchiveLog, head: Head, numbers: Iterable[int]) -> list[int]:
+def damaged_records(log: LogReader, head: Head, numbers: Iterable[int]) -> list[int]:
     """Return those of the records that are unreadable, or do not belong to the log that ends with `head`."""
     ordered = sorted(numbers)
     links = map_in_parallel(partial(_read_link, log, head), ordered)
@@ -39,9 +40,9 @@ def damaged_records(log: ArchiveLog, head: Head, numbers: Iterable[int]) -> list
     return [number for number in ordered if _is_damaged(by_number[number], previous=by_number.get(number - 1))]
 
 
-def _read_link(log: ArchiveLog, head: Head, number: int) -> _Link | None:
+def _read_link(log: LogReader, head: Head, number: int) -> _Link | None:
     """Return None if the record is unreadable or a rival wrote it."""
-    record = log.readable(number)
+    record = log.get_if_intact(number)
     if record is None or _is_rival(record.head, head):
         return None
     return _Link(digest=record.head.digest, previous_digest=record.previous)
@@ -55,11 +56,11 @@ def _is_damaged(link: _Link | None, previous: _Link | None) -> bool:
     return link.previous_digest != previous.digest
 
 
-def require_no_rival(log: ArchiveLog, head: Head) -> None:
+def require_no_rival(log: LogReader, head: Head) -> None:
     """Raise ArchiveDamaged if a rival wrote one of the needed records. A repair would hide the rival's claim."""
 
     def check(number: int) -> None:
-        record = log.readable(number)
+        record = log.get_if_intact(number)
         if record is not None and _is_rival(record.head, head):
             raise ArchiveDamaged(
                 f"Site {record.head.ownership.active_site} wrote record {record_path(number)}, so the archive is not "

@@ -15,7 +15,8 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 
-from ccf_operator.backup.archive.log import RECORD_PATH, ArchiveLog, record_path
+from ccf_operator.backup.archive.log import LogReader
+from ccf_operator.backup.archive.record_listing import RECORD_PATH, record_path
 from ccf_operator.backup.archive.records import Head, Record
 from ccf_operator.backup.earlier_versions import EarlierVersions
 
@@ -43,18 +44,18 @@ def _prefixes_above(number: int) -> Iterator[str]:
             yield f"{directory}/{digits[:position]}{higher_digit}"
 
 
-def end_of_newest_log(log: ArchiveLog, numbers: Sequence[int]) -> Record | None:
+def end_of_newest_log(log: LogReader, numbers: Sequence[int]) -> Record | None:
     """Return the last record of the log that wrote the lowest of `numbers`, or None if either record is unreadable."""
-    first = log.readable(numbers[0])
+    first = log.get_if_intact(numbers[0])
     if first is None:
         return None
 
     def is_past_the_end(number: int) -> bool:
-        record = log.readable(number)
+        record = log.get_if_intact(number)
         return record is None or is_archived_later(first.head, record.head)
 
     first_past_the_end = bisect_left(numbers, True, lo=1, key=is_past_the_end)
-    return log.readable(numbers[first_past_the_end - 1])
+    return log.get_if_intact(numbers[first_past_the_end - 1])
 
 
 def reaches_further(head: Head, other: Head) -> bool:

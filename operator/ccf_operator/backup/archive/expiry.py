@@ -6,7 +6,7 @@ from contextlib import nullcontext, suppress
 from datetime import datetime, timedelta
 
 from ccf_operator.backup.archive import rules
-from ccf_operator.backup.archive.log import ArchiveLog
+from ccf_operator.backup.archive.log_writer import LogWriter
 from ccf_operator.backup.archive.records import Head
 from ccf_operator.backup.archive.signalling import PERIOD_WITHOUT_SITE
 from ccf_operator.backup.archive.signals import PERIOD
@@ -18,9 +18,9 @@ LIFETIME = timedelta(hours=1)
 WATCH = 2 * PERIOD
 
 
-def hold_claim(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport | None:
+def hold_claim(order: ArchiveOrder, log: LogWriter) -> ArchiveReport | None:
     """Return an Expired report, a Working one while the fenced site is watched, or None if the claim can proceed."""
-    if order.fenced_at is None or (head := log.refresh()) is None or rules.is_owner(head, order):
+    if order.fenced_at is None or (head := log.refresh_head()) is None or rules.is_owner(head, order):
         return None
     now = log.signals.now()
     if now - order.fenced_at > LIFETIME:
@@ -33,7 +33,7 @@ def hold_claim(order: ArchiveOrder, log: ArchiveLog) -> ArchiveReport | None:
     return _watch_owner(log, head, order.fenced_at, served_at)
 
 
-def _watch_owner(log: ArchiveLog, head: Head, fenced_at: datetime, served_at: datetime) -> ArchiveReport | None:
+def _watch_owner(log: LogWriter, head: Head, fenced_at: datetime, served_at: datetime) -> ArchiveReport | None:
     """Wait for another confirmation while the last one is recent. An owner without a site must be asked for it."""
     now = log.signals.now()
     is_challenged = head.ownership.owner.name is None and now - served_at < 2 * PERIOD_WITHOUT_SITE
@@ -54,7 +54,7 @@ def _watch_owner(log: ArchiveLog, head: Head, fenced_at: datetime, served_at: da
     return rules.describe(head) if now - quiet_since < WATCH else None
 
 
-def _served_at(log: ArchiveLog) -> datetime | None:
+def _served_at(log: LogWriter) -> datetime | None:
     """Return the owner's last confirmation. One failed read does not end a watch."""
     with suppress(StoreFailed) if log.watched else nullcontext():
         heartbeat = log.signals.read(Heartbeat)

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from ccf_operator.backup.archive import rules
 from ccf_operator.backup.archive.claiming import describe_error
-from ccf_operator.backup.archive.log import ArchiveLog, Moved
+from ccf_operator.backup.archive.log import LogReader, Moved
 from ccf_operator.backup.archive.records import ArchiveDamaged, Head
 from ccf_operator.backup.archive.replica import Replica, end_of_service
 from ccf_operator.backup.object_store import BackupStore
@@ -41,7 +41,7 @@ class Follower:
         self,
         volume: Path,
         order: ArchiveOrder,
-        log: ArchiveLog,
+        log: LogReader,
         store: BackupStore,
         say: Say,
         clock: Callable[[], float] = time.monotonic,
@@ -119,10 +119,10 @@ class Follower:
         """Read the archive's state, even if its log has started again."""
         if self._clock() - self._head_checked_at < _HEAD_CHECK_SECONDS:
             with suppress(ArchiveDamaged):
-                return self._log.refresh()
+                return self._log.refresh_head()
         self._log.forget_lost_head()
         self._head_checked_at = self._clock()
-        return self._log.refresh()
+        return self._log.refresh_head()
 
     def _catch_up(self) -> Head | None:
         self._replica.resume()
@@ -157,7 +157,7 @@ class Follower:
     def _branches(self, head: Head | None) -> Iterator[Head]:
         if head is not None:
             yield head
-            yield from (self._log.read(last).head for _, last in reversed(head.abandoned))
+            yield from (self._log.read_linked(last).head for _, last in reversed(head.abandoned))
 
 
 def _is_final(head: Head, order: ArchiveOrder) -> bool:

@@ -1,6 +1,7 @@
-"""Reads, appends to and compacts the log of an archive: numbered records, each created only if it is absent.
+"""Reads the log of an archive: numbered records, each created only if it is absent.
 
-Compaction frees old numbers, so a slow writer can create a record that is not part of the log. Two facts expose it:
+`log_writer` appends to the log, and `compaction` deletes its obsolete records. Compaction frees old numbers, so a slow
+writer can create a record that is not part of the log. Two facts expose it:
 
 - The newest record is never deleted. A record is therefore genuine if a later listing shows no higher number. Claims
   and handovers always get this check, so ownership depends on no clock.
@@ -10,88 +11,59 @@ Compaction frees old numbers, so a slow writer can create a record that is not p
 
 from __future__ import annotations
 
-import re
 import time
-from bisect import bisect_left, bisect_right
-from collections import deque
-from collections.abc import Callable, Iterator, Sequence
+from bisect import bisect_right
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from datetime import datetime
-from itertools import islice
 from math import inf
 
 from ccf_operator.backup import manifest as manifests
-from ccf_operator.backup.archive import listing_hint, records, rules
-from ccf_operator.backup.archive.records import ArchiveDamaged, Change, Claim, Handover, Head, Index, Record, Segment
+from ccf_operator.backup.archive import records, rules
+from ccf_operator.backup.archive.record_listing import highest_listed_number, list_numbers, record_path
+from ccf_operator.backup.archive.records import ArchiveDamaged, Head, Index, Record, Segment
 from ccf_operator.backup.archive.signals import SignalStore
-from ccf_operator.backup.catalog import Position
-from ccf_operator.backup.manifest import Manifest, StoredFile
-from ccf_operator.backup.object_store import ARCHIVE, BackupStore
+from ccf_operator.backup.manifest import Manifest
+from ccf_operator.backup.object_store import BackupStore
 from ccf_operator.backup.parallel import map_ahead
 from ccf_operator.backup.store_client import read_document
 from ccf_operator.backup.store_errors import Archived, StoreFailed, translate_errors
-from ccf_operator.contract.archive import ArchiveOrder
-from ccf_operator.inputs.limits import ARCHIVE_RECORD, BACKUP_MANIFEST
+from ccf_operator.inputs.limits import ARCHIVE_RECORD
 
 MARKER = "used-by-archive"
 """An object in `files/`. It reveals the archive to a client that may read only the directories of backups."""
 
 LISTING_LIFETIME = 20.0
 DELETION_DELAY = 30.0
-_PAGE = 1000
-"""The number of objects in one response to a listing."""
-_DELETIONS = 8
-"""The most deletions in one call. More would delay the next segment."""
-_HINT_STEP = 100
-"""The number of deleted records after which the hint for listings is written again."""
 _PREFETCH_BYTES = 4 << 20
 """Larger records are read one at a time, which limits the memory of concurrent reads."""
 _MAX_REREAD = 16 << 10
 """A check of a larger newest record reads only its digest."""
-RECORD_PATH = re.compile(rf"{ARCHIVE}/([0-9]{{12}})")
 
 
 class Moved(ValueError):
-    """Another writer changed the log during a call. Continue from `ArchiveLog.head`, which is current again."""
+    """Another writer changed the log during a call. Continue from `LogReader.head`, which is current again."""
 
 
-class NoConditionalWrites(ValueError):
-    """The storage cannot keep two sites from writing the same record."""
-
-
-def record_path(number: int) -> str:
-    """Return the path of a record in its location."""
-    return f"{ARCHIVE}/{number:012d}"
-
-
-def _index(manifest: Manifest, start: int) -> tuple[Index, bytes, Sequence[StoredFile]]:
-    services = Position.of(manifest).services
-    index = Index(services=services, recovery_count=manifest.recovery_count, tx_id=manifest.tx_id, start=start)
-    return index, *manifests.outline(manifest)
-
-
-class ArchiveLog:
-    """The log at one location. `head` is its last known state. Only `compact` may run in a second thread.
+class LogReader:
+    """Reads the log at one location, and never changes a record. `head` is the last known state of the log.
 
     Every method can raise StoreFailed, ArchiveDamaged or NewerFormat, and can be called again afterwards.
     """
 
     def __init__(self, store: BackupStore, clock: Callable[[], float] = time.monotonic) -> None:
-        self._client, self._clock = store.client, clock
+        self._client = store.client
+        self._clock = clock
         self.signals = SignalStore(store.client)
-        self.watched: tuple[datetime, datetime] | None = None
-        """When a claim began to watch the owner's heartbeat, and the confirmation that it found then."""
-        self.has_created_archive = False
         self.newest: Record | None = None
-        self._listed_at = -inf
-        self._is_conditional = False
-        self._to_compact: deque[tuple[float, Head]] = deque()
-        self._to_delete: list[int] = []
-        self._compacted_to = 1
-        self._hint: int | None = None
-        self._denies_missing = False
         self.allows_gap = False
         """Whether the record before the newest may be lost. Set this only if a follower verifies the ledger."""
+        self._listed_at = -inf
+        """When the listing began that last confirmed the end of the log."""
+        self._denies_missing = False
+        """Whether the storage has denied the read of a record that does not exist."""
+
+    # The end of the log
 
     @property
     def head(self) -> Head | None:
@@ -102,44 +74,11 @@ class ArchiveLog:
     def _number(self) -> int:
         return self.head.number if self.head is not None else 0
 
-    def _is_listing_recent(self) -> bool:
-        return self._clock() - self._listed_at < LISTING_LIFETIME
-
-    def refresh(self) -> Head | None:
+    def refresh_head(self) -> Head | None:
         """Read the current state, or None if the archive is empty. This costs one request if nothing has changed."""
-        if not (self.newest is not None and self._poll()):
+        if self.newest is None or not self._poll_to_end():
             self._find_newest(self.newest)
         return self.head
-
-    def resume(self, known: Record | None) -> None:
-        """Like `refresh`, for a writer that repairs the log. `known` is the newest record that it has seen before.
-
-        Any other newest record could be a claim, so it must be readable. The record before it need not be.
-        """
-        try:
-            self._find_newest(self.newest)
-        except (ArchiveDamaged, Archived):
-            number = self._last_number(0)
-            record = self.readable(number) or known
-            if record is None or record.head.number != number:
-                raise
-            self._find_newest(record)
-        if known is not None and self.head is not None and known.previous == self.head.digest:
-            # Followers may have applied the lost record, so its number must not get other content.
-            is_site = known.head.ownership.owner.name is not None
-            with suppress(FileExistsError):
-                self._client.create(record_path(known.head.number), records.dump(known)[1], atomic=is_site)
-            self._find_newest(self.newest)
-
-    def readable(self, number: int, limit: float = inf) -> Record | None:
-        """Return a stored record, or None if it is unreadable or exceeds `limit` bytes. This is thread-safe."""
-        with suppress(ArchiveDamaged, Archived):
-            return self._get(number, limit=limit)
-        return None
-
-    def listed(self, first: int) -> set[int]:
-        """Return the numbers of the stored records from `first`. This is thread-safe."""
-        return set(self._numbers(first))
 
     def has_lost_head(self) -> bool:
         """Return whether the newest known record was deleted or replaced. A claim can then have its number."""
@@ -150,83 +89,123 @@ class ArchiveLog:
             is_large = known.leading or len(known.body) > _MAX_REREAD
             if is_large and self._client.probe(record_path(self._number), len(digest)) == digest:
                 return False
-        stored = self.readable(self._number)
+        stored = self.get_if_intact(self._number)
         return stored is None or stored.head.digest != known.head.digest
 
     def forget_lost_head(self) -> None:
-        """Let `refresh` start from nothing if the newest known record is lost."""
+        """Let `refresh_head` start from nothing if the newest known record is lost."""
         if self.has_lost_head():
             self.newest = None
 
-    def _poll(self) -> bool:
+    def _is_listing_recent(self) -> bool:
+        return self._clock() - self._listed_at < LISTING_LIFETIME
+
+    def _poll_to_end(self) -> bool:
         """Read new ledger data without a listing, which costs ten times more. Return whether that reached the end."""
         while self._is_listing_recent():
             try:
                 record = self._get(self._number + 1, is_poll=True)
             except ArchiveDamaged:
-                break
+                return False
+            # The request may have been slow, so both outcomes check the age of the listing again.
             if record is None:
                 return self._is_listing_recent()
             is_linked = self.head is not None and record.previous == self.head.digest
-            if not (is_linked and isinstance(record.change, Segment | Index) and self._is_listing_recent()):
-                break
+            if not (is_linked and _is_ledger_data(record) and self._is_listing_recent()):
+                return False
             self.newest = record
         return False
 
     def _find_newest(self, record: Record | None) -> None:
         """Update `head` from a listing. `record` was read or written before this call, and may be the newest."""
         while True:
-            started, known = self._clock(), record.head.number if record is not None else 0
+            started = self._clock()
+            known = record.head.number if record is not None else 0
             number = self._last_number(known)
             if number == known:
-                break
+                break  # A later listing shows no higher number, so the record is genuine.
             try:
-                record = self._require(number)
-                if not self.allows_gap or number - 1 == self._number or self.readable(number - 1):
-                    self._check_link(record, self.head)
+                record = self._require_end(number)
             except ArchiveDamaged:
                 if self._last_number(number) == number:
                     raise
                 record = self.newest  # Compaction may have overtaken this reader.
                 continue
-            if isinstance(record.change, Segment | Index) and self._clock() - started < LISTING_LIFETIME:
+            # A claim, a handover or the result of a slow read needs another listing.
+            if _is_ledger_data(record) and self._clock() - started < LISTING_LIFETIME:
                 break
-        self.newest, self._listed_at = record, started
+        self.newest = record
+        self._listed_at = started
 
     def _last_number(self, known: int) -> int:
         """Return the highest number in the log, or 0. The record `known` has existed, unless it is 0."""
-        start = known or listing_hint.read(self._client)
-        numbers = list(islice(self._numbers(start), 10 * _PAGE))
-        if not numbers and not known and start > 1:  # A listing that finds any record also finds the newest.
-            numbers = list(islice(self._numbers(1), 10 * _PAGE))
-        if len(numbers) == 10 * _PAGE:  # A bucket that forbids deletion can hold millions of records.
-            starts = range(max(numbers), 10**12, _PAGE)
-            beyond = bisect_left(starts, True, 1, key=lambda first: not any(self._numbers(first)))
-            numbers = list(self._numbers(starts[beyond - 1]))
-        if (last := max(numbers, default=0)) < known:
+        listed = highest_listed_number(self._client, known)
+        if listed < known:
             self._require(known)  # The listings of some servers lag behind their uploads.
-        return max(last, known)
+        return max(listed, known)
 
-    def _numbers(self, first: int) -> Iterator[int]:
-        for page in self._client.pages(ARCHIVE, after=record_path(max(first - 1, 0))):
-            numbers = (int(found[1]) for one in page if (found := RECORD_PATH.fullmatch(one["path"])))
-            yield from (one for one in numbers if one >= first)
+    def _require_end(self, number: int) -> Record:
+        """Return the last record of a listing, and check its link unless a permitted gap precedes it."""
+        record = self._require(number)
+        follows_head = number - 1 == self._number
+        if not self.allows_gap or follows_head or self.get_if_intact(number - 1):
+            self._check_link(record, self.head)
+        return record
+
+    # Single records
+
+    def get_if_intact(self, number: int, limit: float = inf) -> Record | None:
+        """Return a stored record, or None if it is unreadable or exceeds `limit` bytes. This is thread-safe.
+
+        The record may not be part of the log. `read_linked` checks that.
+        """
+        with suppress(ArchiveDamaged, Archived):
+            return self._get(number, limit=limit)
+        return None
+
+    def read_linked(self, number: int, previous: Head | None = None, fetched: Record | None = None) -> Record:
+        """Return a record that links to the one before it, or raise Moved if it is obsolete.
+
+        If you have the state before it (`previous`) or the record itself (`fetched`), each saves a request.
+        """
+        at_hand = self.newest if number == self._number else fetched
+        try:
+            record = at_hand or self._require(number)
+            self._check_link(record, previous)
+        except ArchiveDamaged:
+            # A record that compaction has deleted is not damage.
+            self._find_newest(self.newest)
+            self._check_needed(number)
+            raise
+        if not self._is_listing_recent():
+            self._find_newest(self.newest)
+        self._check_needed(number)
+        return record
+
+    def stored_numbers(self, first: int) -> set[int]:
+        """Return the numbers of the stored records from `first`. This is thread-safe."""
+        return set(list_numbers(self._client, first))
+
+    def written_at(self, number: int) -> datetime | None:
+        """Return when the storage received a record, if that is known."""
+        with suppress(FileNotFoundError):
+            return self._client.get(record_path(number), record_path(number)).meta.get("last_modified")
+        return None
 
     def _get(self, number: int, is_poll: bool = False, limit: float = inf, version: str | None = None) -> Record | None:
+        """Return a record, or None if it is absent or exceeds `limit` bytes."""
         path = record_path(number)
         try:
             stored = self._client.get(path, path, version)
         except FileNotFoundError:
             return None
         except StoreFailed as error:
-            # S3 denies the read of a missing object to a client that may list only a part of the bucket.
             if not error.is_refusal:
                 raise
-            # If a poll mistakes a real denial for that, the next listing corrects it.
-            if (is_poll and self._denies_missing) or number not in self._numbers(number):
+            if self._is_denied_as_missing(number, is_poll):
                 self._denies_missing = True
                 return None
-            stored = self._client.get(path, path, version)
+            stored = self._client.get(path, path, version)  # The record may have arrived after the first request.
         if stored.meta["size"] > limit:
             return None
         if stored.meta["size"] > ARCHIVE_RECORD.maximum:
@@ -237,6 +216,12 @@ class ArchiveLog:
         if record.head.number != number:
             raise ArchiveDamaged(f"Record {path} has the content of record {record.head.number}.")
         return record
+
+    def _is_denied_as_missing(self, number: int, is_poll: bool) -> bool:
+        """S3 denies the read of a missing object to a client that may list only a part of the bucket."""
+        if is_poll and self._denies_missing:
+            return True  # If a poll mistakes a real denial for that, the next listing corrects it.
+        return number not in list_numbers(self._client, number)
 
     def _require(self, number: int) -> Record:
         if (record := self._get(number)) is None:
@@ -251,29 +236,17 @@ class ArchiveLog:
             paths = f"{record_path(number)} and {record_path(number + 1)}"
             raise ArchiveDamaged(f"Records {paths} belong to different archives.")
 
-    def read(self, number: int, previous: Head | None = None, fetched: Record | None = None) -> Record:
-        """Return a record, or raise Moved if it is obsolete. The state before it, if you have it, saves a request."""
-        try:
-            record = (self.newest if number == self._number else fetched) or self._require(number)
-            self._check_link(record, previous)
-        except ArchiveDamaged:
-            self._find_newest(self.newest)
-            self._check_needed(number)
-            raise
-        if not self._is_listing_recent():
-            self._find_newest(self.newest)
-        self._check_needed(number)
-        return record
-
     def _check_needed(self, number: int) -> None:
         if self.head is not None and any(rules.is_obsolete(self.head, one) for one in (number - 1, number)):
             raise Moved(f"Closed chunks have replaced record {record_path(number)}.")
+
+    # The archived ledger
 
     def manifest(self, head: Head) -> Manifest | None:
         """Return the closed chunks and the snapshot of a state, or None if it has only segments. Raises Moved."""
         if head.index is None:
             return None
-        record = self.read(head.index)
+        record = self.read_linked(head.index)
         try:
             return manifests.load(record.body, f"Record {record_path(head.index)}", record.leading)
         except manifests.BadManifest as error:
@@ -281,21 +254,25 @@ class ArchiveLog:
 
     def needed_indexes(self) -> list[Manifest]:
         """Return the indexes whose files the archive needs, including those of abandoned branches."""
-        while (head := self.refresh()) is not None:
+        while (head := self.refresh_head()) is not None:
             with suppress(Moved):
-                indexes = map(self.manifest, [head, *(self.read(last).head for _, last in head.abandoned)])
-                return list(filter(None, indexes))
+                abandoned = [self.read_linked(last).head for _, last in head.abandoned]
+                indexes = [self.manifest(end) for end in (head, *abandoned)]
+                return [index for index in indexes if index is not None]
         return []
 
     def state_at(self, head: Head, seqno: int) -> Head | None:
         """Return an `after` for `segments` that skips the records up to `seqno`, even if they are lost."""
 
         def end_of(number: int) -> int:
-            return record.head.seqno if (record := self.readable(number)) else 0
+            record = self.get_if_intact(number)
+            return record.head.seqno if record is not None else 0
 
-        record = self.readable(bisect_right(range(head.number), seqno, min(head.start, head.number), key=end_of))
+        first_needed = bisect_right(range(head.number), seqno, lo=min(head.start, head.number), key=end_of)
+        record = self.get_if_intact(first_needed)
         if record is None or not isinstance(record.change, Segment) or record.change.first_seqno > seqno + 1:
             return None
+        # `segments` uses only the number and the digest, so the record before this one need not exist.
         return record.head.model_copy(update={"number": record.head.number - 1, "digest": record.previous})
 
     def segments(self, head: Head, after: Head | None = None, window: int = 1) -> Iterator[tuple[Segment, Record]]:
@@ -305,137 +282,19 @@ class ArchiveLog:
         """
         if after is not None and after.number >= head.number and after.digest != head.digest:
             raise ArchiveDamaged(f"Record {record_path(after.number)} was deleted or replaced after it was read.")
-        numbers = range(max(head.start, after.number + 1 if after is not None else 1), head.number + 1)
-        fetched = map_ahead(lambda number: self.readable(number, _PREFETCH_BYTES), numbers, window)
+        first_unapplied = after.number + 1 if after is not None else 1
+        numbers = range(max(head.start, first_unapplied), head.number + 1)
+        is_prefetching = window > 1 and len(numbers) > 2
+        prefetched = map_ahead(lambda number: self.get_if_intact(number, _PREFETCH_BYTES), numbers, window)
         for number in numbers:
-            early = next(fetched) if window > 1 and len(numbers) > 2 else None
-            record = self.read(number, after, early if early and after and early.previous == after.digest else None)
+            early = next(prefetched) if is_prefetching else None
+            is_linked = early is not None and after is not None and early.previous == after.digest
+            record = self.read_linked(number, after, fetched=early if is_linked else None)
             after = record.head
             if isinstance(record.change, Segment):
                 yield record.change, record
 
-    def written_at(self, number: int) -> datetime | None:
-        """Return when the storage received a record, if that is known."""
-        with suppress(FileNotFoundError):
-            return self._client.get(record_path(number), record_path(number)).meta.get("last_modified")
-        return None
 
-    def has_conditional_writes(self) -> bool:
-        """Return whether the storage enforces the condition that an object is absent. The test writes an object."""
-        self._is_conditional = self._is_conditional or self._client.has_conditional_writes(f"{ARCHIVE}/probe")
-        return self._is_conditional
-
-    def require_conditional_writes(self) -> None:
-        """Raise NoConditionalWrites if the storage rejects or ignores that condition."""
-        if not self.has_conditional_writes():
-            raise NoConditionalWrites(
-                "The storage does not support conditional writes, which a standby needs. Use other storage, or a "
-                "CCFArchive without spec.site."
-            )
-
-    def append(
-        self, order: ArchiveOrder, change: Change, body: bytes = b"", leading: Sequence[StoredFile] = ()
-    ) -> Head:
-        """Append a record after `head`, and return the new state. Raises Refused or NoConditionalWrites.
-
-        Raises Moved if the record is not the newest afterwards. After Moved or StoreFailed, it may be in the log.
-        """
-        if self.head is not None and rules.is_applied(self.head, order, change):
-            return self.head
-        head = rules.advance(self.head, order, change, self.signals.now())
-        return self._create(order, Record(self.head.digest if self.head else "", change, head, body, leading))
-
-    def _create(self, order: ArchiveOrder, record: Record) -> Head:
-        head = record.head
-        head.digest, content = records.dump(record)
-        self.has_created_archive |= head.number == 1
-        (BACKUP_MANIFEST if isinstance(record.change, Index) else ARCHIVE_RECORD).check(len(content), "The record")
-        if order.site.name is not None:
-            self.require_conditional_writes()
-        try:
-            self._client.create(record_path(head.number), content, atomic=order.site.name is not None)
-        except FileExistsError:
-            self._find_newest(self.newest)
-        else:
-            if isinstance(record.change, Claim | Handover) or not self._is_listing_recent():
-                self._find_newest(record)
-            else:
-                self.newest = record
-        if self.head != head:
-            raise Moved("Another pod has written to the archive.")
-        return head
-
-    def append_index(self, order: ArchiveOrder, manifest: Manifest) -> Head:
-        """Like `append`, for closed chunks that are already stored. Segments beyond their end stay in the log."""
-        position = Position.of(manifest)
-        start = self._number + 1
-        head = self.head
-        if head is not None and head.service == position.service.key and head.seqno > position.seqno:
-            start = bisect_right(range(start), position.seqno, head.start, key=lambda one: self.read(one).head.seqno)
-            if self.head != head:
-                raise Moved("Another pod has written to the archive.")
-        return self.append(order, *_index(manifest, start))
-
-    def rewrite(self, order: ArchiveOrder, manifest: Manifest, segments: Iterator[tuple[Segment, bytes]]) -> Head:
-        """Like `append_index`, but make all earlier records obsolete. `segments` reach from the chunks to the end.
-
-        Only the last record changes the state. Readers skip the others until then, so an interruption loses nothing.
-        """
-
-        def repeat(change: Change, body: bytes, leading: Sequence[StoredFile] = ()) -> None:
-            assert self.head is not None, "an empty log needs no repair"
-            rules.check_writer(self.head, order)
-            head = self.head.model_copy(update={"number": self._number + 1})
-            self._create(order, Record(self.head.digest, change, head, body, leading))
-
-        index = _index(manifest, self._number + 2)
-        repeat(*index)  # Readers also need an intact record before the first one that they apply.
-        for segment in segments:
-            repeat(*segment)
-        return self.append(order, *index)
-
-    def settle(self, order: ArchiveOrder, change: Claim | Handover) -> Head:
-        """Append a claim or a handover after whichever record is the newest, unless it is already in effect."""
-        self._find_newest(self.newest)
-        while True:
-            with suppress(Moved):
-                return self.append(order, change)
-
-    def _list_obsolete(self, head: Head) -> list[int]:
-        """Return some obsolete records, and move the hint to the first of them."""
-
-        def listed_from(first: int) -> list[int]:
-            return list(islice((number for number in self._numbers(first) if rules.is_obsolete(head, number)), _PAGE))
-
-        self._hint = self._hint or listing_hint.read(self._client)
-        obsolete = listed_from(self._hint - 1)
-        if self._hint > head.start or self._hint - 1 in obsolete:  # The hint describes another archive.
-            obsolete = listed_from(1)
-        first = min(obsolete, default=head.start - 1)
-        if not 0 <= first - self._hint < _HINT_STEP:
-            listing_hint.write(self._client, first)
-            self._hint = first
-        return obsolete
-
-    def compact(self) -> None:
-        """Delete a few records that have been obsolete for `DELETION_DELAY`. Call this in every interval."""
-        waiting = self._to_compact
-        if self.head is not None and self.head.start > (waiting[-1][1].start if waiting else self._compacted_to):
-            waiting.append((self._clock() + DELETION_DELAY, self.head))
-        while len(waiting) > 1 and waiting[1][0] <= self._clock():
-            waiting.popleft()
-        if not waiting or waiting[0][0] > self._clock():
-            return
-        head = waiting[0][1]
-        self._to_delete = self._to_delete or self._list_obsolete(head)
-        is_finished = not self._to_delete
-        try:
-            for number in self._to_delete[:_DELETIONS]:
-                self._client.delete(record_path(number))
-                self._to_delete.remove(number)
-        except StoreFailed as error:
-            if not error.is_refusal:  # A bucket may forbid deletion, or allow it only for older objects.
-                raise
-            is_finished = True
-        if is_finished:
-            self._compacted_to, self._to_delete = waiting.popleft()[1].start, []
+def _is_ledger_data(record: Record) -> bool:
+    """Return whether a record is neither a claim nor a handover, so that a recent listing is enough to trust it."""
+    return isinstance(record.change, Segment | Index)

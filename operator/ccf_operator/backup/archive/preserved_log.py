@@ -11,14 +11,15 @@ from ccf_operator.backup.archive.deleted_end import (
     is_archived_later,
     reaches_further,
 )
-from ccf_operator.backup.archive.log import ArchiveLog, record_path
+from ccf_operator.backup.archive.log import LogReader
+from ccf_operator.backup.archive.record_listing import record_path
 from ccf_operator.backup.archive.records import ArchiveDamaged, Head, Record
 from ccf_operator.backup.earlier_versions import EarlierVersions
 from ccf_operator.backup.object_store import BackupStore
 from ccf_operator.backup.store_errors import Archived
 
 
-class PreservedLog(ArchiveLog):
+class PreservedLog(LogReader):
     """A log that includes earlier versions of its records. Never use it to write, or to decide who owns the archive."""
 
     def __init__(self, store: BackupStore, versions: EarlierVersions) -> None:
@@ -33,7 +34,7 @@ class PreservedLog(ArchiveLog):
         numbers = deleted_numbers(self.versions, after=self._number)
         if not numbers:
             return None
-        highest = self.readable(numbers[-1])
+        highest = self.get_if_intact(numbers[-1])
         possible_ends = (end_of_newest_log(self, numbers), highest)
         for end in possible_ends:
             if end is not None:
@@ -51,7 +52,7 @@ class PreservedLog(ArchiveLog):
             self._deleted_end = end.head
 
     def _get(self, number: int, is_poll: bool = False, limit: float = inf, version: str | None = None) -> Record | None:
-        """Extend every read of `ArchiveLog` to earlier versions, except a poll, which only looks for a new record."""
+        """Extend every read of `LogReader` to earlier versions, except a poll, which only looks for a new record."""
         if not is_poll:
             record = self._best_version(number, limit)
             if record is not None:

@@ -14,7 +14,8 @@ from math import inf
 from pathlib import Path
 
 from ccf_operator.backup.archive.local_ledger import LocalLedger, keep_only
-from ccf_operator.backup.archive.log import ArchiveLog, Moved, record_path
+from ccf_operator.backup.archive.log import LogReader, Moved
+from ccf_operator.backup.archive.record_listing import record_path
 from ccf_operator.backup.archive.records import ArchiveDamaged, Head, Record, Segment
 from ccf_operator.backup.catalog import Position
 from ccf_operator.backup.earlier_versions import EarlierVersions
@@ -33,7 +34,7 @@ from ccf_operator.stage.surveying import Say
 _CONCURRENT_SEGMENTS = 8
 
 
-def end_of_service(log: ArchiveLog, head: Head, service: str | None) -> int:
+def end_of_service(log: LogReader, head: Head, service: str | None) -> int:
     """Return the last seqno of a service in the ledger of `head`, or 0. A service commits only one ledger."""
     if service == head.service:
         return head.seqno
@@ -49,7 +50,7 @@ class Replica:
     `warning` explains why the copy lacks the archive's index or snapshot, if a recovery does not need it.
     """
 
-    def __init__(self, volume: Path, directory: Path, log: ArchiveLog, store: BackupStore, say: Say) -> None:
+    def __init__(self, volume: Path, directory: Path, log: LogReader, store: BackupStore, say: Say) -> None:
         self._volume, self._log, self._store, self._say = volume, log, store, say
         self._ledger, self._snapshots = directory / LEDGER, directory / SNAPSHOTS
         self._incoming = directory / "incoming"
@@ -174,7 +175,7 @@ class Replica:
         try:
             survey = survey_while_fetching(chunks, new, self._fetch, self._say, verified)
         except ArchiveDamaged:
-            if (newest := self._log.refresh()) is not None and head.number < newest.start and until == inf:
+            if (newest := self._log.refresh_head()) is not None and head.number < newest.start and until == inf:
                 raise Moved("A later index may no longer need the file.") from None
             raise
         if not survey.sound:

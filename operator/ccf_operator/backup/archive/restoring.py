@@ -7,7 +7,7 @@ from math import inf
 from pathlib import Path
 
 from ccf_operator.api.restore_status import ARCHIVE_NAME
-from ccf_operator.backup.archive.log import ArchiveLog, Moved
+from ccf_operator.backup.archive.log import LogReader, Moved
 from ccf_operator.backup.archive.preserved_log import PreservedLog
 from ccf_operator.backup.archive.records import ArchiveDamaged, Head
 from ccf_operator.backup.archive.replica import Replica
@@ -52,7 +52,7 @@ def restore_archive(volume: Path, order: RestoreOrder, store: BackupStore, say: 
 def _find_end(order: RestoreOrder, log: PreservedLog) -> str | None:
     """Move the log to the furthest end that can be read. Return a warning if its newest records were deleted."""
     heartbeat = log.signals.read(Heartbeat)  # Read it first, because a live archive grows.
-    head = log.refresh()
+    head = log.refresh_head()
     if head is not None and head.tx_id is not None and order.tx_id and TxID.parse(order.tx_id) <= head.tx_id:
         return None
     warning = log.include_deleted_end()
@@ -70,7 +70,7 @@ def _download(
     """Fill the unfinished generation, and return the fields of its manifest."""
     replica, ledger = Replica(volume, volume / UNFINISHED, log, store, say), volume / UNFINISHED / LEDGER
     wanted = TxID.parse(order.tx_id) if order.tx_id is not None else None
-    while (head := log.refresh()) is not None:
+    while (head := log.refresh_head()) is not None:
         try:
             replica.catch_up(head, wanted.seqno if wanted is not None else inf)
             break
@@ -112,13 +112,13 @@ def _later_backup(store: BackupStore, head: Head) -> str | None:
     return None
 
 
-def _stop_at(wanted: TxID, head: Head, log: ArchiveLog, replica: Replica, ledger: Path) -> str | None:
+def _stop_at(wanted: TxID, head: Head, log: LogReader, replica: Replica, ledger: Path) -> str | None:
     """End the ledger at a signature of the current branch, or else of an abandoned one. Return a warning."""
     try:
         _cut(ledger, wanted)
     except NotRestored:
         for _, last in reversed(head.abandoned):
-            if (branch := log.read(last).head).seqno >= wanted.seqno:
+            if (branch := log.read_linked(last).head).seqno >= wanted.seqno:
                 replica.catch_up(branch, wanted.seqno)
                 with suppress(NotRestored):
                     _cut(ledger, wanted)

@@ -12,7 +12,9 @@ from ccf_operator.backup.archive import damage, rules
 from ccf_operator.backup.archive.claiming import describe_error
 from ccf_operator.backup.archive.indexing import Indexer
 from ccf_operator.backup.archive.live_ledger import LiveLedger, NotWritten
-from ccf_operator.backup.archive.log import MARKER, ArchiveLog, Moved, record_path
+from ccf_operator.backup.archive.log import MARKER, Moved
+from ccf_operator.backup.archive.log_writer import LogWriter
+from ccf_operator.backup.archive.record_listing import record_path
 from ccf_operator.backup.archive.records import ArchiveDamaged, Handover, Head, Segment
 from ccf_operator.backup.catalog import Position
 from ccf_operator.backup.catalog_reading import read_catalog
@@ -44,7 +46,7 @@ class Shipper:
         order: ArchiveOrder,
         volume: Path,
         store: BackupStore,
-        log: ArchiveLog,
+        log: LogWriter,
         clock: Callable[[], float] = time.monotonic,
         previous: Shipper | None = None,
     ) -> None:
@@ -93,7 +95,7 @@ class Shipper:
     def doubtful_records(self) -> set[int]:
         """Return the newest records, and the needed ones that a listing lacks."""
         needed = self.needed_records
-        return (set(needed) - self._log.listed(needed.start)).union(needed[-2:])
+        return (set(needed) - self._log.stored_numbers(needed.start)).union(needed[-2:])
 
     def has_lost_head(self) -> bool:
         """Return whether the newest record is lost or replaced, unless it already awaits its repair."""
@@ -230,7 +232,7 @@ def _check_end(survey: Survey, head: Head) -> None:
 
 def hand_over(order: ArchiveOrder, volume: Path, store: BackupStore) -> ArchiveReport:
     """Ship a stopped service's ledger through its last signature, and give the archive to the other site."""
-    log = ArchiveLog(store)
+    log = LogWriter(store)
     try:
         _hand_over(order, volume, store, log)
     except (StoreFailed, Damaged, TornTail, NotWritten, ValueError) as error:
@@ -238,12 +240,12 @@ def hand_over(order: ArchiveOrder, volume: Path, store: BackupStore) -> ArchiveR
     return rules.describe(log.head, Result.DONE)
 
 
-def _hand_over(order: ArchiveOrder, volume: Path, store: BackupStore, log: ArchiveLog) -> None:
+def _hand_over(order: ArchiveOrder, volume: Path, store: BackupStore, log: LogWriter) -> None:
     if order.service is None or order.tx_id is None or order.to_site is None:
         raise ValueError("A handover needs a service, a TxID and a destination site.")
     while True:
         log.forget_lost_head()
-        head = log.refresh()
+        head = log.refresh_head()
         done = head.handover if head is not None and not rules.is_owner(head, order) else None
         if done and (done.service, done.tx_id, done.to_site) == (order.service, order.tx_id, order.to_site):
             return

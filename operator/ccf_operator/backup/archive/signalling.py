@@ -11,7 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from ccf_operator.backup.archive.log import ArchiveLog
+from ccf_operator.backup.archive.log_writer import LogWriter
 from ccf_operator.backup.archive.records import Head
 from ccf_operator.backup.archive.signals import PERIOD, SignalStore
 from ccf_operator.backup.store_errors import StoreFailed
@@ -36,7 +36,7 @@ class ArchiverSignals:
     _heartbeat: Heartbeat | None = None
     _standbys: Standbys | None = None
 
-    def step(self, store: SignalStore, log: ArchiveLog, report: ArchiveReport) -> None:
+    def step(self, store: SignalStore, log: LogWriter, report: ArchiveReport) -> None:
         """Read the acknowledgements and write a heartbeat, if that is due. Raises StoreFailed."""
         now = store.now()
         head = log.head
@@ -54,7 +54,7 @@ class ArchiverSignals:
         challenge = store.read(Challenge)
         return challenge is not None and _is_within(SILENCE, challenge.written_at, now)
 
-    def _read_standbys(self, store: SignalStore, log: ArchiveLog, now: datetime) -> None:
+    def _read_standbys(self, store: SignalStore, log: LogWriter, now: datetime) -> None:
         stored = store.read(Standbys)
         is_new = self._standbys is None and log.has_created_archive
         was_emptied = stored is None and self._standbys is not None and self._standbys.are_required

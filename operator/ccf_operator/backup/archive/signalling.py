@@ -21,7 +21,15 @@ from ccf_operator.model.digests import digest
 from ccf_operator.stage.surveying import Say
 
 PERIOD_WITHOUT_SITE = timedelta(minutes=10)
+"""The time between the heartbeats of an archiver without a site, unless a failover challenges it."""
 _MAX_LAG_SECONDS = 30
+"""A follower that lags by more reports that it is behind."""
+_RENEW_AFTER = 2 * PERIOD
+"""The age at which an unchanged acknowledgement is written again. Until then, the site's followers save the write."""
+_REPORT_BEHIND_AFTER = 4 * PERIOD
+"""The age at which a lagging follower may replace its site's entry. One that has caught up renews the entry sooner."""
+_MAX_HEARTBEAT_DELAY = 3 * PERIOD
+"""A heartbeat that is this much older than the last archived transaction is no longer being renewed."""
 _RETRY = timedelta(minutes=1)
 """The pause after a refused write, which is normal for a standby with read-only access."""
 
@@ -40,7 +48,9 @@ class ArchiverSignals:
         """Read the acknowledgements and write a heartbeat, if that is due. Raises StoreFailed."""
         now = store.now()
         head = log.head
-        if head is None or head.ownership.owner != self.order.site or _is_within(PERIOD, self.stepped_at, now):
+        if head is None or head.ownership.owner != self.order.site:
+            return
+        if _is_within(PERIOD, self.stepped_at, now):
             return
         self.stepped_at = now
         if self._is_heartbeat_due(store, now):
@@ -48,21 +58,34 @@ class ArchiverSignals:
             self._write_heartbeat(store, head, report, now)
 
     def _is_heartbeat_due(self, store: SignalStore, now: datetime) -> bool:
-        last = self._heartbeat.written_at if self._heartbeat is not None else None
-        if self.order.site.name is not None or not _is_within(PERIOD_WITHOUT_SITE, last, now):
+        if self.order.site.name is not None:
             return True
+        last = self._heartbeat.written_at if self._heartbeat is not None else None
+        if not _is_within(PERIOD_WITHOUT_SITE, last, now):
+            return True
+        # A failover watches for new heartbeats after its challenge, to find out whether this service still runs.
         challenge = store.read(Challenge)
         return challenge is not None and _is_within(SILENCE, challenge.written_at, now)
 
     def _read_standbys(self, store: SignalStore, log: LogWriter, now: datetime) -> None:
         stored = store.read(Standbys)
-        is_new = self._standbys is None and log.has_created_archive
-        was_emptied = stored is None and self._standbys is not None and self._standbys.are_required
-        is_new |= was_emptied and store.read(Heartbeat) is None
+        is_new = self._is_archive_new(store, log, stored)
         self._standbys = stored or Standbys(written_at=now)
         if is_new:
+            # A new archive is not expected to have a standby from a release that writes no acknowledgements.
             self._standbys.are_required = True
             store.write(self._standbys)
+
+    def _is_archive_new(self, store: SignalStore, log: LogWriter, stored: Standbys | None) -> bool:
+        """Return whether this archiver has just created the archive, or refills one that required acknowledgements."""
+        previous = self._standbys
+        if previous is None:  # This is the first read.
+            return log.has_created_archive
+        if stored is not None or not previous.are_required:
+            return False
+        # An administrator may delete only the acknowledgements, to lift the requirement. An emptied bucket also has
+        # no heartbeat.
+        return store.read(Heartbeat) is None
 
     def _write_heartbeat(self, store: SignalStore, head: Head, report: ArchiveReport, now: datetime) -> None:
         heartbeat = Heartbeat(
@@ -76,11 +99,7 @@ class ArchiverSignals:
         )
         previous = self._heartbeat or store.read(Heartbeat)
         if previous is not None and previous.owner == heartbeat.owner:
-            heartbeat.served_at = previous.served_at
-            if previous.epoch == heartbeat.epoch:  # A restore detects lost records by this TxID.
-                heartbeat.tx_id = max(filter(None, (head.tx_id, previous.tx_id)), default=None)
-            if report.lag_seconds:
-                heartbeat.current_at = previous.current_at
+            _carry_over(previous, heartbeat, is_lagging=bool(report.lag_seconds))
         if (age := self.read_quorum_age()) is not None:
             heartbeat.served_at = now - age  # `now` is from before the query, so no delay makes the proof look newer.
         self._heartbeat = heartbeat
@@ -115,16 +134,15 @@ class FollowerSignals:
         self._state = state
         self._heartbeat = store.read(Heartbeat)
         self._read_at = now
-        if (
-            state is not None
-            and not is_copy(self._heartbeat, self.order)
-            and not _is_within(_RETRY, self._refused_at, now)
-        ):
-            try:
-                self._acknowledge(store, Acknowledgement(at=now, state=state))
-            except StoreFailed as error:
-                self._refused_at = now if error.is_refusal else None
-                raise
+        if state is None or is_copy(self._heartbeat, self.order):
+            return
+        if _is_within(_RETRY, self._refused_at, now):
+            return
+        try:
+            self._acknowledge(store, Acknowledgement(at=now, state=state))
+        except StoreFailed as error:
+            self._refused_at = now if error.is_refusal else None
+            raise
 
     def _state_of(self, report: ArchiveReport) -> StandbyState | None:
         """Return the state to acknowledge, or None if the pod does not follow another site."""
@@ -138,11 +156,10 @@ class FollowerSignals:
         """Update this site's entry. If a concurrent write loses it, the next step writes it again."""
         site = self.order.site.name or ""
         standbys = store.read(Standbys) or Standbys(written_at=own.at)
-        if (stored := standbys.sites.get(site)) is not None:
-            if stored.state is own.state and _is_within(2 * PERIOD, stored.at, own.at):
-                return
-            if own.state is StandbyState.BEHIND and _is_within(4 * PERIOD, stored.at, own.at):
-                return  # One volume that has caught up is enough, and its follower renews the entry sooner.
+        stored = standbys.sites.get(site)
+        if stored is not None and not _should_replace(stored, own):
+            return
+        # An acknowledgement shows that this site can claim the archive, so the first one waits for that test.
         if not self._is_tested:
             self.test_claim()
             self._is_tested = True
@@ -160,7 +177,7 @@ class FollowerSignals:
         if not (is_current or report.ownership.is_recovering):
             return report
         archived_at = report.archived_at or heartbeat.current_at
-        if archived_at - heartbeat.written_at > 3 * PERIOD:
+        if archived_at - heartbeat.written_at > _MAX_HEARTBEAT_DELAY:
             return report  # The owner archives without heartbeats, as it does after a rollback to release 0.3.0.
         report.is_copy = is_copy(heartbeat, self.order)
         report.served_at = heartbeat.served_at
@@ -168,6 +185,22 @@ class FollowerSignals:
         if report.ownership.owner.name is not None and read_at - heard_at > SILENCE:
             report.silent_since = heard_at
         return report
+
+
+def _carry_over(previous: Heartbeat, heartbeat: Heartbeat, is_lagging: bool) -> None:
+    """Copy into a new heartbeat what still holds from the same owner's previous one."""
+    heartbeat.served_at = previous.served_at
+    if previous.epoch == heartbeat.epoch:  # A restore detects lost records by this TxID, so it must not decrease.
+        heartbeat.tx_id = max(filter(None, (heartbeat.tx_id, previous.tx_id)), default=None)
+    if is_lagging:
+        heartbeat.current_at = previous.current_at
+
+
+def _should_replace(stored: Acknowledgement, own: Acknowledgement) -> bool:
+    """Return whether a follower replaces its site's entry, which the followers of all the site's volumes share."""
+    if own.state is StandbyState.BEHIND and _is_within(_REPORT_BEHIND_AFTER, stored.at, own.at):
+        return False  # One volume that has caught up is enough.
+    return stored.state is not own.state or not _is_within(_RENEW_AFTER, stored.at, own.at)
 
 
 def _is_within(period: timedelta, earlier: datetime | None, now: datetime) -> bool:

@@ -61,13 +61,22 @@ def scan_changes(
         for name, create in (others or {}).items()
     ]
     for claim in claims:
-        if is_scanned(claim) or claim.deleting or newer_annotation(claim) or pods_possibly_running(observation):
+        if not _should_scan(observation, claim):
             continue
         pod = _scanner(observation, claim)
         wanted.append(_wanted_scanner(observation, ScanVolume(volume=claim.name, claim_uid=claim.uid)))
-        if pod is not None and (found := _final_annotation(claim, pod)) is not None:
-            yield AnnotateClaim(volume=claim.name, uid=claim.uid, annotation=write_annotation(found))
+        final = _final_annotation(claim, pod) if pod is not None else None
+        if final is not None:
+            yield AnnotateClaim(volume=claim.name, uid=claim.uid, annotation=write_annotation(final))
     yield from helper_pod_changes(observation, wanted, Kind.SCANNER)
+
+
+def _should_scan(observation: Observation, claim: ClaimView) -> bool:
+    if is_scanned(claim) or claim.deleting:
+        return False
+    if newer_annotation(claim):
+        return False  # The result must not replace an annotation that this release cannot read.
+    return not pods_possibly_running(observation)  # A node that still runs could change the ledger after the scan.
 
 
 def _wanted_scanner(observation: Observation, create: ScanVolume) -> WantedPod[ScanVolume]:
@@ -75,12 +84,21 @@ def _wanted_scanner(observation: Observation, create: ScanVolume) -> WantedPod[S
     pod = own_pod(observation, Kind.SCANNER, name)
     if pod is None or pod.scanner.running:
         return WantedPod(name, create)
-    image, ended = observation.stage_image, pod.scanner.terminated
-    spec_changed = bool(image) and pod.spec_digest not in (None, scanner_digest(observation.spec, image))
+    ended = pod.scanner.terminated
     # Only a different release can read a newer format. Until that release is installed, this pod is the evidence.
-    is_newer = ended is not None and ended.exit_code == ExitCode.NEWER_FORMAT
-    has_result = is_newer or _report(pod) is not None
-    return WantedPod(name, create, keep=has_result, outdated=spec_changed and (ended is None or is_newer))
+    found_newer_format = ended is not None and ended.exit_code == ExitCode.NEWER_FORMAT
+    has_result = found_newer_format or _report(pod) is not None
+    may_benefit_from_change = ended is None or found_newer_format
+    is_outdated = _has_spec_changed(observation, pod) and may_benefit_from_change
+    return WantedPod(name, create, keep=has_result, outdated=is_outdated)
+
+
+def _has_spec_changed(observation: Observation, scanner: PodView) -> bool:
+    """Return whether a new scanner pod is known to differ from this one."""
+    image = observation.stage_image
+    if not image or scanner.spec_digest is None:
+        return False
+    return scanner.spec_digest != scanner_digest(observation.spec, image)
 
 
 def scan_progress(observation: Observation, claim: ClaimView, known: OrphanedVolume | None) -> StageProgress | None:
@@ -104,27 +122,39 @@ def describe_scan(read: StageProgress | None) -> str:
 
 
 def _final_annotation(claim: ClaimView, scanner: PodView) -> VolumeAnnotation | None:
-    """Return a final annotation from the PVC's annotation and the scan result, or None if the scan confirms nothing.
-
-    If the scan found a later service, the scan result is used. For the same service, the PVC's annotation is kept
-    because it has more detail, but the recovery count comes from the scanned ledger, because someone may have edited
-    the annotation. If the annotated ledger is missing, the annotation stays unchanged as evidence of what is missing.
-    """
-    report, known = _report(scanner), annotation_on(claim)
-    found = report.annotation if report is not None else None
-    if found is None:
+    """Return a final annotation from the PVC's annotation and the scan result, or None if the scan confirms nothing."""
+    report = _report(scanner)
+    if report is None or report.annotation is None:
         return None
-    confirmed = {"final": True, "claim_uid": claim.uid}
+    confirmed = _confirmed_annotation(annotation_on(claim), report.annotation)
+    if confirmed is None:
+        return None
+    return confirmed.model_copy(update={"final": True, "claim_uid": claim.uid})
+
+
+def _confirmed_annotation(known: VolumeAnnotation | None, found: VolumeAnnotation) -> VolumeAnnotation | None:
+    """Return the annotation that describes the volume. `known` is from the PVC, and `found` is from the scan."""
     if known is None:
-        return found.model_copy(update=confirmed)
-    if found.service_key != known.service_key:
-        return found.model_copy(update=confirmed) if found.recovery_count > known.recovery_count else None
-    scanned = {
-        "recovery_count": found.recovery_count,
+        return found
+    if found.service_key == known.service_key:
+        return _merge_same_service(known, found)
+    is_later_service = found.recovery_count > known.recovery_count
+    if is_later_service:
+        return found
+    # The annotated ledger is missing. The annotation stays unchanged as evidence of what is missing.
+    return None
+
+
+def _merge_same_service(known: VolumeAnnotation, found: VolumeAnnotation) -> VolumeAnnotation:
+    """Return the PVC's annotation, which has more detail, with corrections from the scan."""
+    # No generation that either source knows of may be assigned again.
+    next_generation = max(known.lineage[-1] + 1, known.next_generation or 0, found.next_generation or 0)
+    corrections = {
+        "recovery_count": found.recovery_count,  # Someone may have edited the count in the annotation.
         "first_service_key": found.first_service_key or known.first_service_key,
-        "next_generation": max(known.lineage[-1] + 1, known.next_generation or 0, found.next_generation or 0),
+        "next_generation": next_generation,
     }
-    return known.model_copy(update=confirmed | scanned)
+    return known.model_copy(update=corrections)
 
 
 def is_scanned(claim: ClaimView) -> bool:

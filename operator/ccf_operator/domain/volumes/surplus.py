@@ -11,10 +11,11 @@ from ccf_operator.api.status import Phase
 from ccf_operator.api.volume_status import UnusedClaims, VolumeRecord
 from ccf_operator.domain.cluster.deletions import volume_on_record
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.volumes.attachment import other_hosts
 from ccf_operator.domain.volumes.ledgers import most_complete_first
 from ccf_operator.domain.volumes.redundancy import are_nodes_sufficient, is_redundant, is_unreferenced
-from ccf_operator.domain.volumes.verdict import Availability, judge_volume
+from ccf_operator.domain.volumes.verdict import Availability, VolumeVerdict, judge_volume
 from ccf_operator.model.command_lines import kubectl_command
 
 MAX_LISTED = 50
@@ -45,23 +46,41 @@ def surplus_volumes(context: ReadOnlyContext) -> set[str]:
     If the Kubernetes nodes are unknown, the best `spec.nodes` volumes are kept instead. A volume that no joiner would
     take now never makes another one surplus.
     """
-    observation = context.observation
-    covered: set[str | None] = set()
-    usable = 0
     surplus = set()
-    redundant = (volume for volume in context.status.volumes if is_redundant(context, volume))
-    for volume in most_complete_first(context.status, redundant):
-        verdict = judge_volume(context, volume)
-        if verdict.availability in (Availability.MISSING, Availability.NEWER_FORMAT):
+    covered_hosts: set[str] = set()
+    usable_kept = 0
+    for verdict in _redundant_volumes(context):
+        hosts = _possible_hosts(context.observation, verdict.volume)
+        serves_another_host = not hosts <= covered_hosts
+        is_needed_by_count = context.observation.hosts is None and usable_kept < context.spec.nodes
+        if verdict.has_lasting_flaw or not (serves_another_host or is_needed_by_count):
+            surplus.add(verdict.volume.name)
             continue
-        hosts = ({volume.machine} & (observation.machines or {}).keys()).union(other_hosts(observation, volume))
-        is_wanted = not hosts <= covered or (observation.hosts is None and usable < context.spec.nodes)
-        if verdict.has_lasting_flaw or not is_wanted:
-            surplus.add(volume.name)
-        elif not verdict.flaws and verdict.availability is not Availability.NOT_BOUND:
-            covered |= hosts
-            usable += 1
+        # This volume is kept. It replaces the less complete ones only if a joiner would take it.
+        if _is_usable(verdict):
+            covered_hosts |= hosts
+            usable_kept += 1
     return surplus
+
+
+def _redundant_volumes(context: ReadOnlyContext) -> list[VolumeVerdict]:
+    """Return the verdicts on the redundant volumes that exist and that this release can read, most complete first."""
+    redundant = (volume for volume in context.status.volumes if is_redundant(context, volume))
+    verdicts = (judge_volume(context, volume) for volume in most_complete_first(context.status, redundant))
+    never_surplus = (Availability.MISSING, Availability.NEWER_FORMAT)
+    return [verdict for verdict in verdicts if verdict.availability not in never_surplus]
+
+
+def _possible_hosts(observation: Observation, volume: VolumeRecord) -> set[str]:
+    """Return the Kubernetes nodes that can attach a volume. Its last one counts only if that still exists."""
+    hosts = set(other_hosts(observation, volume))
+    if volume.machine is not None and volume.machine in (observation.machines or {}):
+        hosts.add(volume.machine)
+    return hosts
+
+
+def _is_usable(verdict: VolumeVerdict) -> bool:
+    return not verdict.flaws and verdict.availability is not Availability.NOT_BOUND
 
 
 def needed_volume_records(context: ReadOnlyContext) -> list[VolumeRecord]:
@@ -69,15 +88,21 @@ def needed_volume_records(context: ReadOnlyContext) -> list[VolumeRecord]:
 
     A deleted PVC keeps its record, and is therefore recreated, if its PersistentVolume may hold a unique ledger.
     """
-    observation = context.observation
-    gone = {
-        volume.name
-        for volume in context.status.volumes
-        if volume.uid is not None and volume.name not in observation.claims and is_unreferenced(context, volume)
-        if _is_empty(volume) or is_redundant(context, volume) or volume_on_record(observation, volume) is None
-    }
-    dropped = gone if gone and are_nodes_sufficient(context) else ()
-    return [volume for volume in context.status.volumes if volume.name not in dropped]
+    volumes = context.status.volumes
+    obsolete = {volume.name for volume in volumes if _is_record_obsolete(context, volume)}
+    if not obsolete or not are_nodes_sufficient(context):
+        return list(volumes)
+    return [volume for volume in volumes if volume.name not in obsolete]
+
+
+def _is_record_obsolete(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
+    """Return whether a volume's PVC was deleted, and no unique ledger can come back with it."""
+    was_deleted = volume.uid is not None and volume.name not in context.observation.claims
+    if not was_deleted or not is_unreferenced(context, volume):
+        return False
+    if _is_empty(volume) or is_redundant(context, volume):
+        return True
+    return volume_on_record(context.observation, volume) is None
 
 
 def _is_empty(volume: VolumeRecord) -> bool:

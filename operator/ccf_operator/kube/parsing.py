@@ -53,6 +53,8 @@ DRAINING_TAINTS = frozenset(
 """Taints that kubectl, a cluster upgrade or an autoscaler puts on a Kubernetes node that is being drained."""
 
 _EPOCH = datetime.fromtimestamp(0, UTC)
+_STOP_DEADLINE_SECONDS = 1
+"""The `activeDeadlineSeconds` with which the effect `StopSidecars` makes the kubelet stop a pod."""
 _EXPANSION_FAILED = frozenset({"ControllerResizeError", "NodeResizeError"})
 """PVC conditions that explain why a volume expansion failed (Kubernetes 1.31 and later)."""
 
@@ -106,6 +108,10 @@ def _condition(status: Mapping[str, Any], kind: str) -> Mapping[str, Any]:
     return next((c for c in status.get("conditions") or [] if c.get("type") == kind), {})
 
 
+def _is_true(status: Mapping[str, Any], kind: str) -> bool:
+    return _condition(status, kind).get("status") == "True"
+
+
 def pod_labels(name: str, stored: Mapping[str, str]) -> dict[str, str]:
     """Return a pod's labels, in which only a helper pod has `HELPER`, and its value is a known kind."""
     kind = stored.get(labels.HELPER)
@@ -136,28 +142,18 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
 
     Containers that a webhook injected are listed separately, so their state is never mistaken for that of the CCF node.
     """
-    metadata, spec, status = raw["metadata"], raw.get("spec") or {}, raw.get("status") or {}
+    metadata = raw["metadata"]
+    annotations = metadata.get("annotations") or {}
+    spec = raw.get("spec") or {}
+    status = raw.get("status") or {}
     known_labels = pod_labels(metadata["name"], metadata.get("labels") or {})
     is_unproven = labels.HELPER in known_labels and may_be_copy(raw)
     if is_unproven:
         status = {}  # No rule may take the exit or the restored report of a copy for the result of the task.
-    scheduled = _condition(status, "PodScheduled")
-    unschedulable = None
-    gates = spec.get("schedulingGates") or ()
-    is_gated = any(gate.get("name") == labels.SCHEDULING_GATE for gate in gates)
-    # The condition keeps this reason after the last gate is removed, until the scheduler has tried the pod.
-    was_gated = scheduled.get("reason") == "SchedulingGated" and not gates
-    if scheduled.get("status") == "False" and not spec.get("nodeName") and not is_gated and not was_gated:
-        unschedulable = scheduled.get("message") or scheduled.get("reason") or "Unschedulable"
-    target = _condition(status, "DisruptionTarget")
-    is_staging = any(one.get("name") == STAGE for one in spec.get("containers") or ())
-    stage = container_view(status.get("containerStatuses" if is_staging else "initContainerStatuses"), STAGE)
-    has_stage = is_staging or any(one.get("name") == STAGE for one in spec.get("initContainers") or ())
-    has_syncer = any(one.get("name") == SYNC for one in spec.get("initContainers") or ())
-    durability = (metadata.get("annotations") or {}).get(labels.DURABILITY)
-    report = None if has_stage else (metadata.get("annotations") or {}).get(labels.STAGE_REPORT)
-    sidecars = set(filter(None, (metadata.get("annotations") or {}).get(labels.SIDECARS, "").split(",")))
-    ready = _condition(status, "Ready").get("status") == "True" or _waits_only_for(sidecars, raw)
+    containers = status.get("containerStatuses")
+    staging_report = _staging_pod_report(spec, annotations)
+    sidecars = _sidecar_names(annotations)
+    ready = _is_true(status, "Ready") or _waits_only_for(sidecars, raw)
     return PodView(
         name=metadata["name"],
         uid=metadata["uid"],
@@ -170,64 +166,133 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
         ip=pod_address(status),
         machine=spec.get("nodeName") or None,
         owner_uid=owner_uid(raw),
-        stage=stage if report is None else staged_with(report),
-        ccf=_without_secrets(container_view(status.get("containerStatuses"), CCF)),
-        unschedulable=unschedulable,
+        stage=_stage(spec, status, staging_report),
+        ccf=_without_secrets(container_view(containers, CCF)),
+        unschedulable=_why_unschedulable(spec, status),
         scanner=_scanner(status),
-        sender=container_view(status.get("containerStatuses"), SENDER),
+        sender=container_view(containers, SENDER),
         reason=status.get("reason") or "",
         message=status.get("message") or "",
-        disruption=(target.get("reason") or "DisruptionTarget") if target.get("status") == "True" else None,
-        others={name: one for name, one in _others(status).items() if name not in sidecars},
-        sidecars={name: container_view(status.get("containerStatuses"), name) for name in sorted(sidecars)},
-        has_deadline=spec.get("activeDeadlineSeconds") == 1,
+        disruption=_disruption(status),
+        others=_injected_containers(status, sidecars),
+        sidecars={name: container_view(containers, name) for name in sorted(sidecars)},
+        has_deadline=spec.get("activeDeadlineSeconds") == _STOP_DEADLINE_SECONDS,
         spec_digest=spec_digest(raw),
-        revision=_revision(metadata),
-        join_target=(metadata.get("annotations") or {}).get(labels.JOIN_TARGET),
+        revision=_revision(annotations),
+        join_target=annotations.get(labels.JOIN_TARGET),
         join_port=_join_port(spec),
-        dns_suffix=(metadata.get("annotations") or {}).get(labels.DNS_SUFFIX) or None,
-        own_vm=labels.OWN_VM in (metadata.get("annotations") or {}),
-        durability=next((one for one in Durability if one == durability), Durability.NONE),
-        syncer=container_view(status.get("initContainerStatuses"), SYNC) if has_syncer else None,
-        images={
-            str(one.get("name")): str(one.get("image") or "")
-            for one in (*(spec.get("initContainers") or ()), *(spec.get("containers") or ()))
-        },
+        dns_suffix=annotations.get(labels.DNS_SUFFIX) or None,
+        own_vm=labels.OWN_VM in annotations,
+        durability=_durability(annotations),
+        syncer=_syncer(spec, status),
+        images=_images(spec),
         has_controller=controller_of(raw) is not None,
         not_ready=None if ready else _not_ready(status),
         claim=_claim(spec),
         generation=_generation(spec),
         image_digest=_image_digest(status),
         runtime_class=spec.get("runtimeClassName") or None,
-        safe_to_evict=(metadata.get("annotations") or {}).get(labels.SAFE_TO_EVICT),
-        manages_safe_to_evict=labels.MANAGES_SAFE_TO_EVICT in (metadata.get("annotations") or {}),
+        safe_to_evict=annotations.get(labels.SAFE_TO_EVICT),
+        manages_safe_to_evict=labels.MANAGES_SAFE_TO_EVICT in annotations,
         run_as_user=_user(spec),
-        is_staging=is_staging,
-        follows_staging_pod=report is not None,
-        is_gated=is_gated,
+        is_staging=_is_staging_pod(spec),
+        follows_staging_pod=staging_report is not None,
+        is_gated=_is_gated(spec),
         may_be_copy=is_unproven,
-        has_lost_sandbox=spec.get("restartPolicy") == "Never" and _has_lost_sandbox(status),
+        has_lost_sandbox=_has_lost_sandbox(spec, status),
     )
 
 
-def _has_lost_sandbox(status: Mapping[str, Any]) -> bool:
+def _has_container(containers: list[Mapping[str, Any]] | None, name: str) -> bool:
+    return any(container.get("name") == name for container in containers or ())
+
+
+def _all_container_statuses(status: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+    return [*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())]
+
+
+def _is_staging_pod(spec: Mapping[str, Any]) -> bool:
+    """A staging pod runs `stage` as its main container. Other pods run it as an init container, if at all."""
+    return _has_container(spec.get("containers"), STAGE)
+
+
+def _staging_pod_report(spec: Mapping[str, Any], annotations: Mapping[str, str]) -> str | None:
+    """Return the report of the staging pod that ran before this pod, unless this pod runs `stage` itself."""
+    if _is_staging_pod(spec) or _has_container(spec.get("initContainers"), STAGE):
+        return None
+    return annotations.get(labels.STAGE_REPORT)
+
+
+def _stage(spec: Mapping[str, Any], status: Mapping[str, Any], staging_report: str | None) -> ContainerView:
+    if staging_report is not None:
+        return staged_with(staging_report)
+    if _is_staging_pod(spec):
+        return container_view(status.get("containerStatuses"), STAGE)
+    return container_view(status.get("initContainerStatuses"), STAGE)
+
+
+def _syncer(spec: Mapping[str, Any], status: Mapping[str, Any]) -> ContainerView | None:
+    if not _has_container(spec.get("initContainers"), SYNC):
+        return None
+    return container_view(status.get("initContainerStatuses"), SYNC)
+
+
+def _sidecar_names(annotations: Mapping[str, str]) -> set[str]:
+    return {name for name in annotations.get(labels.SIDECARS, "").split(",") if name}
+
+
+def _durability(annotations: Mapping[str, str]) -> Durability:
+    """Return the durability that a pod was created for. An unknown value promises none."""
+    stored = annotations.get(labels.DURABILITY)
+    return next((durability for durability in Durability if durability == stored), Durability.NONE)
+
+
+def _images(spec: Mapping[str, Any]) -> dict[str, str]:
+    containers = [*(spec.get("initContainers") or ()), *(spec.get("containers") or ())]
+    return {str(container.get("name")): str(container.get("image") or "") for container in containers}
+
+
+def _is_gated(spec: Mapping[str, Any]) -> bool:
+    return any(gate.get("name") == labels.SCHEDULING_GATE for gate in spec.get("schedulingGates") or ())
+
+
+def _why_unschedulable(spec: Mapping[str, Any], status: Mapping[str, Any]) -> str | None:
+    """Return why a pod cannot be scheduled. Waiting for the operator's own gate does not count."""
+    scheduled = _condition(status, "PodScheduled")
+    if scheduled.get("status") != "False" or spec.get("nodeName") or _is_gated(spec):
+        return None
+    # The condition keeps this reason after the last gate is removed, until the scheduler has tried the pod.
+    if scheduled.get("reason") == "SchedulingGated" and not spec.get("schedulingGates"):
+        return None
+    return str(scheduled.get("message") or scheduled.get("reason") or "Unschedulable")
+
+
+def _disruption(status: Mapping[str, Any]) -> str | None:
+    if not _is_true(status, "DisruptionTarget"):
+        return None
+    return _condition(status, "DisruptionTarget").get("reason") or "DisruptionTarget"
+
+
+def _has_lost_sandbox(spec: Mapping[str, Any], status: Mapping[str, Any]) -> bool:
     """With `restartPolicy: Never`, the kubelet does not replace a sandbox in which it has created a container."""
-    containers = status.get("containerStatuses") or ()
-    return (
-        _condition(status, "PodReadyToStartContainers").get("status") == "False"
-        and status.get("phase") == "Pending"
-        and any("waiting" in (it.get("state") or {}) for it in containers)
-        and any(it.get("containerID") for it in (*(status.get("initContainerStatuses") or ()), *containers))
-    )
+    if spec.get("restartPolicy") != "Never" or status.get("phase") != "Pending":
+        return False
+    has_no_sandbox = _condition(status, "PodReadyToStartContainers").get("status") == "False"
+    is_waiting = any("waiting" in (one.get("state") or {}) for one in status.get("containerStatuses") or ())
+    has_created_container = any(one.get("containerID") for one in _all_container_statuses(status))
+    return has_no_sandbox and is_waiting and has_created_container
 
 
 def _waits_only_for(sidecars: set[str], pod: Mapping[str, Any]) -> bool:
     """Return whether a pod is unready only because some of these containers are."""
-    status, gates = pod.get("status") or {}, (pod.get("spec") or {}).get("readinessGates") or ()
-    reported = [*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())]
-    unready = {one.get("name") for one in reported if not one.get("ready")}
-    gates_pass = all(_condition(status, gate["conditionType"]).get("status") == "True" for gate in gates)
-    return bool(unready) and unready <= sidecars and gates_pass and status.get("phase") not in FINAL_PHASES
+    status = pod.get("status") or {}
+    if status.get("phase") in FINAL_PHASES:
+        return False
+    gates = (pod.get("spec") or {}).get("readinessGates") or ()
+    if not all(_is_true(status, gate["conditionType"]) for gate in gates):
+        return False
+    unready = {one.get("name") for one in _all_container_statuses(status) if not one.get("ready")}
+    return bool(unready) and unready <= sidecars
 
 
 def _without_secrets(ccf: ContainerView) -> ContainerView:
@@ -248,9 +313,9 @@ def _user(spec: Mapping[str, Any]) -> int | None:
     return next((user for user in users if user is not None), None)
 
 
-def _revision(metadata: Mapping[str, Any]) -> Revision | None:
+def _revision(annotations: Mapping[str, Any]) -> Revision | None:
     try:
-        return Revision.model_validate_json((metadata.get("annotations") or {})[labels.REVISION])
+        return Revision.model_validate_json(annotations[labels.REVISION])
     except (KeyError, ValidationError):
         return None
 
@@ -298,9 +363,11 @@ def _join_port(spec: Mapping[str, Any]) -> int | None:
     return next((int(port["containerPort"]) for port in ports if port.get("name") == "join"), None)
 
 
-def _others(status: Mapping[str, Any]) -> dict[str, ContainerView]:
-    reported = [*(status.get("initContainerStatuses") or []), *(status.get("containerStatuses") or [])]
-    names = {str(one.get("name")) for one in reported} - {STAGE, CCF, SYNC, SENDER, *SCANNERS}
+def _injected_containers(status: Mapping[str, Any], sidecars: set[str]) -> dict[str, ContainerView]:
+    """Return the containers that are neither the operator's nor sidecars from the network's spec."""
+    reported = _all_container_statuses(status)
+    expected = {STAGE, CCF, SYNC, SENDER, *SCANNERS, *sidecars}
+    names = {str(one.get("name")) for one in reported} - expected
     return {name: container_view(reported, name) for name in sorted(names)}
 
 
@@ -458,7 +525,7 @@ def machine_view(raw: Mapping[str, Any]) -> MachineView:
     return MachineView(
         name=metadata["name"],
         uid=metadata["uid"],
-        ready=_condition(status, "Ready").get("status") == "True",
+        ready=_is_true(status, "Ready"),
         boot_id=(status.get("nodeInfo") or {}).get("bootID") or None,
         out_of_service=OUT_OF_SERVICE_TAINT in taints,
         cordoned=bool(spec.get("unschedulable")) or not taints.isdisjoint(DRAINING_TAINTS),

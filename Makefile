@@ -32,7 +32,7 @@ endif
 ifneq ($(SLICE),$(firstword $(filter $(SLICE),$(shell seq $(SLICES)))))
 $(error SLICE=$(SLICE) is not a number from 1 to $(SLICES))
 endif
-SLICING = $(if $(SLICE),-p slices --slice=$(SLICE)/$(SLICES))
+SLICING = $(if $(SLICE),-p support.suite.slices --slice=$(SLICE)/$(SLICES))
 RESULTS := build/results$(if $(SUITE),/$(SUITE))
 SELECTION_quick := quick
 SELECTION_slow := not quick$(if $(SLICE),, and not extended)
@@ -57,15 +57,15 @@ STAMP := $(VENV)/.installed-$(shell cat requirements-dev.lock pyproject.toml | {
 help: ## List the targets
 	@sed -n 's/^\([a-z0-9-]*\):.*## \(.*\)/make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 24
 
-SHORT_SIMULATION := tests/unit/simulation/test_scenarios.py::test_scenario_reaches_its_expected_state \
-	tests/unit/simulation/test_histories.py::test_network_recovers_from_harmless_faults_without_data_loss
+SHORT_SIMULATION := tests/histories/service/test_scenarios.py::test_scenario_reaches_its_expected_state \
+	tests/histories/service/test_histories.py::test_network_recovers_from_harmless_faults_without_data_loss
 
 # mypy uses one CPU, so it runs alongside the unit tests.
 check: lint ## Run lint, types, unit tests and a short simulation. Needs only Python: no root, Go or cluster
 	@$(MAKE) --no-print-directory --jobs=2 types unit
 	@$(MAKE) --no-print-directory simulation SIMULATED="$(SHORT_SIMULATION)" HISTORIES=$(or $(HISTORIES),5)
 
-LEVELS = TEST_SECONDS=900 $(BIN)/python tests/levels.py
+LEVELS = TEST_SECONDS=900 $(BIN)/python tests/support/suite/levels.py
 
 # `make test test-slow` runs each level once, with the tests of both suites. Its servers then start only once, and the whole
 # simulation runs in the background.
@@ -123,16 +123,13 @@ types: $(STAMP) ## Type-check the source, and the plugin also for Windows and ma
 	$(BIN)/mypy --platform win32 --cache-dir .mypy_cache/win32 $(PLUGIN_SOURCE)
 	$(BIN)/mypy --platform darwin --cache-dir .mypy_cache/darwin $(PLUGIN_SOURCE)
 
-# Tests of complete decisions drive the simulation's model through `unit.domain.world`.
-SIMULATED = tests/unit/simulation $(shell grep -rl --include='test_*.py' unit.domain.world tests/unit/domain)
-
 unit: $(STAMP) ## Run the pure unit tests, without the simulation
-	$(PYTEST) --numprocesses=logical --dist=worksteal tests/unit $(addprefix --ignore=,$(SIMULATED)) -m "not component"
+	$(PYTEST) --numprocesses=logical --dist=worksteal tests/unit -m "not component"
 
 component: $(STAMP) ## Run the tests in tests/unit that start processes or servers, or that read large inputs
-	$(PYTEST) --numprocesses=logical --dist=worksteal -m component \
-		$$(grep -rl --include='test_*.py' pytest.mark.component tests/unit)
+	$(PYTEST) --numprocesses=logical --dist=worksteal tests/unit -m component
 
+SIMULATED = tests/histories
 # The slow suite repeats the random histories, which Hypothesis marks, with more examples.
 SIMULATIONS_quick := not exhaustive
 SIMULATIONS_slow := hypothesis or exhaustive
@@ -142,13 +139,13 @@ simulation: $(STAMP) ## Run fixed and random histories and all mutations. HISTOR
 		-m "$(SIMULATIONS_$(SUITE))"
 
 golden: $(STAMP) ## Regenerate the golden files that hold the product's wording. Review them with `git diff`
-	$(BIN)/pytest --snapshot-update $$(grep -rlw --include='test_*.py' wording tests/unit tests/tooling)
+	$(BIN)/pytest -p support.suite.golden_files --snapshot-update tests/unit tests/histories tests/tooling
 
 tooling: $(STAMP) ## Test the development tools: simulator, test cluster, demo, benchmarks and generators
 	$(PYTEST) --numprocesses=logical --dist=worksteal tests/tooling
 
 soak: $(STAMP) ## Simulate thousands of new random histories. HISTORIES=n sets the number of each kind (default 3000)
-	CCF_SOAK=1 CCF_HISTORIES=$(or $(HISTORIES),3000) $(PYTEST) --numprocesses=logical --dist=worksteal tests/unit/simulation
+	CCF_SOAK=1 CCF_HISTORIES=$(or $(HISTORIES),3000) $(PYTEST) --numprocesses=logical --dist=worksteal tests/histories
 
 fuzz: $(STAMP) ## Fuzz the parsers with atheris (not in CI). TARGET=ledger selects one. FUZZ_SECONDS=n limits each (default 120)
 	test -d build/atheris || $(BIN)/pip install --quiet --disable-pip-version-check --target build/atheris atheris==3.0.0

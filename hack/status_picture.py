@@ -18,8 +18,8 @@ from ccf_operator.ccf.versions.releases import NEWEST
 from ccf_operator.cli.display.terminal import plain
 from ccf_operator.cli.views.screen import screen
 from hack.written_page import write_page
-from unit.cli.phases import observe  # type: ignore[import-not-found]
-from unit.domain.world import World  # type: ignore[import-not-found]
+from model.world import World  # type: ignore[import-not-found]
+from support.cli.phases import observe  # type: ignore[import-not-found]
 
 COLUMNS = 120
 FIRST_OMITTED_SECTION = "Nodes"

@@ -18,7 +18,7 @@ from e2e.harness.environment import ROOT, Environment
 from e2e.harness.ledger_files import import_onto_volumes
 from e2e.harness.network import Network
 from e2e.harness.waiting import eventually
-from members import GeneratedMember
+from support.consortium.members import GeneratedMember
 
 CACHE = ROOT / "build" / "bench-ledgers"
 

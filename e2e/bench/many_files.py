@@ -29,7 +29,7 @@ from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.scan import scan_volume
 from ccf_operator.stage.scrub import ScrubOrder, scrub
 from ccf_operator.stage.staging import stage
-from unit.stage.volumes import plan
+from support.ledgers.volumes import plan
 
 
 def _stage(volume: Path, command: str, **history: Any) -> None:
@@ -46,7 +46,7 @@ def _scrub(volume: Path, whole: bool = False) -> None:
 def _transfer(volume: Path) -> None:
     """Run the sender and the receiver of a backfill, both in this process."""
     from ccf_operator.stage.background_survey import surveying_in_background
-    from unit.stage.transfers import VolumeTransfer
+    from support.ledgers.transfers import VolumeTransfer
 
     end = chain(ledger_files(volume / "gen-0/ledger"))[-1].last or 0
     with tempfile.TemporaryDirectory() as target:
@@ -99,7 +99,7 @@ def measure(name: str, volume: Path) -> None:
 
 def main() -> None:
     """Build a volume and measure the helpers."""
-    from unit.stage.long_ledgers import write_long_ledger
+    from support.ledgers.long_ledgers import write_long_ledger
 
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("files", type=int)

@@ -35,8 +35,8 @@ from ccf_operator.ccf.ledger.files import LedgerFile, ledger_file
 from ccf_operator.contract.archive import ArchiveOrder, Result, Site
 from ccf_operator.contract.backup_order import Location, Retention
 from ccf_operator.model.txid import TxID
-from unit.backup import copies
-from unit.stage.volumes import silent
+from support.backups import copies
+from support.ledgers.volumes import silent
 
 _PLACEHOLDER = "ledger_0"
 

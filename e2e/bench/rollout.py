@@ -26,7 +26,7 @@ from e2e.harness.consortium import Consortium
 from e2e.harness.environment import Environment
 from e2e.harness.network import Network
 from e2e.harness.operator_member import add_operator_member
-from members import generate_member
+from support.consortium.members import generate_member
 
 TIMEOUT = 900
 

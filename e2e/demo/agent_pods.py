@@ -20,7 +20,7 @@ from e2e.harness.consortium import CLIENT_PORT
 from e2e.harness.environment import ROOT, NotReady
 from e2e.harness.kubectl import Object
 from e2e.harness.network import Network
-from members import GeneratedMember
+from support.consortium.members import GeneratedMember
 
 CHART = ROOT / "charts" / "ccf-member-agent"
 OLD_SERVICE_DOWN_FOR = "5s"

@@ -11,7 +11,7 @@ from ccf_operator.ccf.governance.gov_api import Action, Member, Proposal
 from ccf_operator.ccf.states import VotingState
 from e2e.demo.screen import Screen
 from e2e.harness.consortium import Consortium, NodeInterface, retry
-from member_client import MemberClient
+from support.consortium.member_client import MemberClient
 
 T = TypeVar("T")
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from pathlib import Path
 
-from members import GeneratedMember
+from support.consortium.members import GeneratedMember
 
 
 def write(members: Iterable[GeneratedMember], directory: Path) -> None:

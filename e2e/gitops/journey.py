@@ -26,8 +26,8 @@ from e2e.harness.kubectl import KubectlFailed, Object
 from e2e.harness.network import Network
 from e2e.harness.waiting import eventually, throughout
 from integration.bucket import KEYS
-from members import GeneratedMember
-from required_actions import nodes_to_trust
+from support.consortium.members import GeneratedMember
+from support.required_actions import nodes_to_trust
 
 NAMESPACE = App.NETWORK.value
 MEMBERS = ("alice", "bob", "carol")

@@ -18,7 +18,7 @@ import httpx
 from prometheus_client.parser import text_string_to_metric_families
 
 from e2e.harness.waiting import eventually
-from members import GeneratedMember
+from support.consortium.members import GeneratedMember
 
 COMMAND = (sys.executable, "-m", "ccf_operator.agent")
 SOURCE = Path(__file__).parents[2] / "operator"

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from e2e.cluster.commands import inside, run
 from e2e.cluster.layout import DNS_ADDRESS, POD_RANGE
 from e2e.harness.kubectl import Kubectl
-from network_policies import Pod
+from support.network_policies import Pod
 
 _RULES = """
 table ip {table} {{

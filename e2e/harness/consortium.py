@@ -18,9 +18,9 @@ from ccf_operator.ccf.states import VotingState
 from e2e.harness.connectivity import Connectivity
 from e2e.harness.kubectl import Kubectl, Object
 from e2e.harness.waiting import eventually
-from member_client import MemberClient
-from members import GeneratedMember, generate_member
-from sample_app import install_journal
+from support.consortium.member_client import MemberClient
+from support.consortium.members import GeneratedMember, generate_member
+from support.consortium.sample_app import install_journal
 
 CLIENT_PORT, OPERATOR_PORT = 8080, 8443
 FIXTURES = Path(__file__).parents[2] / "tests" / "fixtures" / "ccf"

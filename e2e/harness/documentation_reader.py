@@ -10,7 +10,7 @@ from pathlib import Path
 import yaml
 
 from e2e.harness.network import Network, Setting
-from terminal import Terminal
+from support.docs.terminal import Terminal
 
 
 def open_terminal(setting: Setting, directory: Path) -> Terminal:

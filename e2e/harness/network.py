@@ -20,7 +20,7 @@ from e2e.harness.kubectl import Kubectl, Object
 from e2e.harness.tx_ids import tx_id
 from e2e.harness.waiting import NeverHappened, eventually
 from e2e.harness.writer import Writer
-from required_actions import node_ids_to_remove, nodes_to_trust, required
+from support.required_actions import node_ids_to_remove, nodes_to_trust, required
 
 CURRENT_STATE_FIELDS = (
     "phase",

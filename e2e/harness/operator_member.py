@@ -9,7 +9,7 @@ import pytest
 from e2e.harness.consortium import Consortium
 from e2e.harness.environment import Environment
 from e2e.harness.network import Network
-from members import generate_operator_member
+from support.consortium.members import generate_operator_member
 
 NewNetwork = Callable[..., Network]
 SECRET = "bank-operator"

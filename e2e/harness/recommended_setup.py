@@ -10,7 +10,7 @@ from e2e.harness.consortium import Consortium
 from e2e.harness.environment import OPERATOR_NAMESPACE, RELEASE
 from e2e.harness.kubectl import Object
 from e2e.harness.network import Network, Setting
-from members import generate_operator_member
+from support.consortium.members import generate_operator_member
 
 
 def recommended_network(

@@ -15,7 +15,7 @@ from ccf_operator.model.identity import key_fingerprint
 from e2e.harness.agents import Agent, virtual_policy
 from e2e.harness.network import Network
 from e2e.harness.tx_ids import tx_id
-from pages import blocks
+from support.docs.pages import blocks
 
 
 def policy(join_policy: Mapping[str, Any]) -> dict[str, Any]:

@@ -11,7 +11,7 @@ from e2e.harness.assigned_users import assigning_users
 from e2e.harness.faults import LocalCluster
 from e2e.harness.kubectl import Object
 from e2e.harness.network import Setting
-from network_policies import default_deny, documented_policies
+from support.network_policies import default_deny, documented_policies
 
 LIMITS = {
     "type": "Container",

@@ -12,9 +12,9 @@ from e2e.harness.documentation_reader import open_terminal, write_user_files
 from e2e.harness.network import Network, Setting
 from e2e.harness.operator import Operator
 from e2e.harness.tx_ids import tx_id
-from members import generate_member
-from pages import Reading
-from terminal import Terminal
+from support.consortium.members import generate_member
+from support.docs.pages import Reading
+from support.docs.terminal import Terminal
 
 NewNetwork = Callable[..., Network]
 

@@ -18,7 +18,7 @@ from e2e.harness.faults import LocalCluster
 from e2e.harness.operator_member import add_operator_member
 from e2e.harness.running_agents import running_agents
 from e2e.harness.waiting import eventually
-from required_actions import required
+from support.required_actions import required
 
 POLICY_ANNOTATION = "microsoft.containerinstance.virtualnode.ccepolicy"
 FIRST_POLICY, SECOND_POLICY = "package policy\n# first\n", "package policy\n# second\n"

@@ -11,7 +11,7 @@ from e2e.harness.environment import Environment, install
 from e2e.harness.network import Network
 from e2e.harness.operator_member import NewNetwork
 from e2e.harness.operator_member import governed as governed
-from required_actions import required
+from support.required_actions import required
 
 
 @pytest.fixture(autouse=True)

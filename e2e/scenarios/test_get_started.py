@@ -12,9 +12,9 @@ import pytest
 
 from e2e.harness.environment import Environment, install
 from e2e.harness.waiting import eventually
-from pages import ROOT, Reading
 from simulator.versions import DEFAULT
-from terminal import Terminal
+from support.docs.pages import ROOT, Reading
+from support.docs.terminal import Terminal
 
 NAMESPACE = "quickstart"
 BLOCK_SECONDS = 420

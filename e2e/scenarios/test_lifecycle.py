@@ -11,7 +11,7 @@ from e2e.harness.consortium import retry
 from e2e.harness.network import INTACT_RESULTS, Network
 from e2e.harness.tx_ids import tx_id
 from e2e.harness.waiting import eventually
-from required_actions import required
+from support.required_actions import required
 
 NewNetwork = Callable[..., Network]
 

@@ -13,7 +13,7 @@ from e2e.harness.shared_bucket import WRITE
 from e2e.harness.sites import is_ready
 from e2e.harness.tx_ids import tx_id
 from e2e.harness.waiting import eventually
-from required_actions import required
+from support.required_actions import required
 
 pytestmark = [pytest.mark.extended, pytest.mark.alone]
 

@@ -10,7 +10,7 @@ from e2e.harness.kubectl import Object
 from e2e.harness.network import INTACT_RESULTS, Network
 from e2e.harness.running_agents import running_agents
 from e2e.harness.waiting import eventually, throughout
-from required_actions import required
+from support.required_actions import required
 
 pytestmark = [pytest.mark.extended, pytest.mark.alone]
 

@@ -11,7 +11,7 @@ from e2e.harness.operator_member import NewNetwork
 from e2e.harness.operator_member import governed as governed
 from e2e.harness.primary_service import lag_after
 from e2e.harness.waiting import eventually
-from required_actions import required
+from support.required_actions import required
 
 
 @pytest.mark.extended

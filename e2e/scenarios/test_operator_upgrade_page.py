@@ -15,9 +15,9 @@ from e2e.harness.documentation_reader import open_terminal
 from e2e.harness.environment import Environment, install, install_checkout, simulator_image
 from e2e.harness.faults import LocalCluster
 from e2e.harness.network import Network, Setting
-from pages import ROOT, Reading
-from released_checkouts import LATEST_RELEASE, unpack
-from terminal import Terminal
+from support.docs.pages import ROOT, Reading
+from support.docs.terminal import Terminal
+from support.releases.released_checkouts import LATEST_RELEASE, unpack
 
 NewNetwork = Callable[..., Network]
 

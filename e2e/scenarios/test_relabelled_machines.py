@@ -9,7 +9,7 @@ import pytest
 
 from e2e.harness.network import Network, Setting
 from e2e.harness.waiting import eventually
-from required_actions import required
+from support.required_actions import required
 
 NewNetwork = Callable[..., Network]
 

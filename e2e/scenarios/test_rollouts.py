@@ -15,7 +15,7 @@ from e2e.harness.kubectl import KubectlFailed
 from e2e.harness.network import Network, command_with_prelude
 from e2e.harness.operator_member import NewNetwork
 from e2e.harness.operator_member import governed as governed
-from required_actions import required
+from support.required_actions import required
 
 pytestmark = [pytest.mark.extended, pytest.mark.ccf_release]
 

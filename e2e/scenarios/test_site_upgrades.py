@@ -8,7 +8,7 @@ from e2e.harness.environment import build_checkout
 from e2e.harness.shared_bucket import WRITE
 from e2e.harness.site_pairs import fail_over, open_by_members, open_pair, switch_over
 from e2e.harness.waiting import eventually
-from released_checkouts import LATEST_RELEASE, unpack
+from support.releases.released_checkouts import LATEST_RELEASE, unpack
 
 pytestmark = [pytest.mark.extended, pytest.mark.alone]
 

@@ -16,7 +16,7 @@ from e2e.harness.operator_member import NewNetwork, add_operator_member
 from e2e.harness.strict_namespace import namespaced_object
 from e2e.harness.strict_namespace import strict_namespace as strict_namespace
 from e2e.harness.waiting import eventually
-from network_policies import default_deny, is_allowed
+from support.network_policies import default_deny, is_allowed
 
 
 @pytest.mark.usefixtures("strict_namespace")

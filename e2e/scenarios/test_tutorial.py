@@ -9,9 +9,9 @@ from collections.abc import Iterator
 import pytest
 
 from e2e.harness.environment import Environment
-from pages import ROOT, Reading
 from simulator.versions import DEFAULT
-from terminal import Terminal
+from support.docs.pages import ROOT, Reading
+from support.docs.terminal import Terminal
 
 NAMESPACE = "tutorial"
 BLOCK_SECONDS = 420

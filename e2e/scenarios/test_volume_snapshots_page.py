@@ -12,7 +12,7 @@ from e2e.harness.documentation_reader import open_terminal
 from e2e.harness.environment import Environment, install
 from e2e.harness.network import Network, Setting
 from e2e.harness.waiting import eventually
-from pages import Reading
+from support.docs.pages import Reading
 
 NewNetwork = Callable[..., Network]
 

@@ -12,7 +12,7 @@ from ccf_operator.ccf.governance import gov_api
 from e2e.harness.consortium import NodeInterface
 from e2e.harness.network import Network
 from e2e.harness.waiting import eventually
-from required_actions import node_ids_to_remove, nodes_to_trust, required
+from support.required_actions import node_ids_to_remove, nodes_to_trust, required
 
 NewNetwork = Callable[..., Network]
 

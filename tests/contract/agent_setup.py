@@ -16,7 +16,7 @@ from ccf_operator.agent.state_directory import StateDirectory
 from ccf_operator.member.agent_state import Stored, initial_state
 from contract.sandbox import RunningNode, Sandbox, until
 from e2e.harness.agents import Agent, virtual_policy
-from members import GeneratedMember, generate_member
+from support.consortium.members import GeneratedMember, generate_member
 
 OAEP = "-pkeyopt rsa_padding_mode:oaep -pkeyopt rsa_oaep_md:sha256 -pkeyopt rsa_mgf1_md:sha256"
 

@@ -16,8 +16,8 @@ from ccf_operator.ccf.node_client import ask, remove_row
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.model.txid import TxID
 from contract.sandbox import RunningNode, Sandbox, until
-from unit.simulation import ccf_model
-from unit.simulation.ccf_model import Ccf, Generation, Process
+from model import ccf_model
+from model.ccf_model import Ccf, Generation, Process
 
 TICKS = 12
 """The number of ticks after which the model has settled."""

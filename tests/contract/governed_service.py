@@ -15,8 +15,8 @@ import pytest
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import Action, GovernanceError, Member
 from contract.sandbox import RunningNode, Sandbox, until
-from member_client import MemberClient
 from simulator.ledger_format import MalformedEntry, decode_entry, decode_public_domain, split_entries
+from support.consortium.member_client import MemberClient
 
 FILES = sorted((Path(__file__).parents[2] / "operator/ccf_operator/constitution/default").glob("*.js"))
 SOURCE = "\n".join(file.read_text() for file in FILES)

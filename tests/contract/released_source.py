@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from released_checkouts import unpack
+from support.releases.released_checkouts import unpack
 
 REPOSITORY = Path(__file__).parents[2]
 RELEASES = sorted(path.name for path in (REPOSITORY / "tests/fixtures/releases").glob("*/"))

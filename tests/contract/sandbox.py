@@ -21,12 +21,12 @@ import httpx
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import Action
 from contract.versions import DEV5
-from member_client import MemberClient
-from members import GeneratedMember, generate_member
 from simulator.config import parse
 from simulator.faults import Faults
 from simulator.node import SimulatedNode
 from simulator.versions import Behaviour, Build
+from support.consortium.member_client import MemberClient
+from support.consortium.members import GeneratedMember, generate_member
 
 FIXTURES = Path(__file__).parents[1] / "fixtures/ccf"
 CONSTITUTION = [str(FIXTURES / "constitution" / f"{name}.js") for name in ("validate", "apply", "resolve", "actions")]

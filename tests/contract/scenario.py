@@ -17,8 +17,8 @@ from ccf_operator.ccf.governance.gov_api import Action, Message
 from ccf_operator.ccf.versions import GOVERNANCE_API
 from contract.recordings import Answer, RecordedRequest, RequestCounter, answer_from_error, load
 from contract.sandbox import RunningNode, Sandbox, until
-from members import GeneratedMember, generate_member
 from simulator.versions import Build
+from support.consortium.members import GeneratedMember, generate_member
 
 _KEPT_HEADERS = ("content-type", "x-ms-ccf-transaction-id", "location")
 _INTERFACES = {"service": "primary", "node": "operator"}

@@ -20,7 +20,7 @@ from contract.proxies import forwarder
 from contract.real_nodes import EXECUTABLE, RealSandbox
 from contract.sandbox import RunningNode, Sandbox
 from e2e.harness.agents import Agent, virtual_policy
-from example_client import following
+from support.docs.example_client import following
 
 
 class KeylessAgent(Agent):

@@ -13,10 +13,10 @@ from ccf_operator.model.txid import TxID, recovered_tx_id
 from contract.real_nodes import EXECUTABLE, RealSandbox
 from contract.sandbox import Sandbox, until
 from contract.services import copy_snapshots_to, newest_snapshot
-from members import generate_member
-from unit.backup.copies import wanted
-from unit.backup.followed_archive import FollowedArchive
-from unit.stage.volumes import silent
+from support.backups.copies import wanted
+from support.backups.followed_archive import FollowedArchive
+from support.consortium.members import generate_member
+from support.ledgers.volumes import silent
 
 
 async def test_ccf_recovers_the_open_chunk_and_a_ledger_cut_at_an_earlier_signature(tmp_path):

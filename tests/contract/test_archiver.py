@@ -29,7 +29,7 @@ from ccf_operator.stage.node_files import AMPLE, FileUnavailable, NodeFiles
 from contract.real_nodes import EXECUTABLE, RealSandbox
 from contract.sandbox import RunningNode, Sandbox, until
 from contract.services import newest_snapshot
-from unit.stage.volumes import silent
+from support.ledgers.volumes import silent
 
 ORDER = ArchiveOrder(
     location=Location(prefix="bank"), network="bank", namespace="default", site=Site(uid="a"), volume="v", interval=0.1

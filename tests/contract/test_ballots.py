@@ -15,7 +15,7 @@ from ccf_operator.cli.errors import Exit
 from contract.real_nodes import EXECUTABLE, RealSandbox
 from contract.sandbox import Sandbox
 from contract.url_members import Members, save
-from members import generate_member
+from support.consortium.members import generate_member
 
 KNOWN = "--known-service service_cert.pem"
 ACCEPT = json.dumps({"ballot": "export function vote (rawProposal, proposerId) { return true }"})

@@ -19,8 +19,8 @@ from ccf_operator.cli.governance.identity import load_certificate
 from ccf_operator.model.identity import key_fingerprint
 from contract.real_nodes import EXECUTABLE, RealSandbox
 from contract.sandbox import Sandbox, until
-from sample_app import install_journal
-from unit.cli.kubectl_stub import stub
+from support.cli.kubectl_stub import stub
+from support.consortium.sample_app import install_journal
 
 WRITE = """call bank /app/journal -d '{"key": "clé", "value": "hello"}' --wait"""
 READ = "call bank /app/journal?key=clé"

@@ -14,8 +14,8 @@ from ccf_operator.cli.governance import confirmation
 from contract.real_nodes import EXECUTABLE, RealSandbox
 from contract.sandbox import Sandbox
 from contract.url_members import Members, save, write_signature
-from members import generate_member
-from pages import ROOT
+from support.consortium.members import generate_member
+from support.docs.pages import ROOT
 
 ALICE, BOB, DAVE = map(generate_member, ("alice", "bob", "dave"))
 CONSTITUTION = sorted(map(str, (ROOT / "operator/ccf_operator/constitution/default").glob("*.js")))

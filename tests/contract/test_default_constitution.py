@@ -27,10 +27,10 @@ from contract.real_nodes import EXECUTABLE, RealSandbox
 from contract.sandbox import RunningNode, Sandbox, until
 from contract.services import newest_snapshot, snapshots_of
 from contract.versions import LATEST, LTS
-from members import GeneratedMember, generate_member, generate_operator_member
-from pages import ROOT
 from simulator.gov_tables import SINGLETON
 from simulator.versions import Build
+from support.consortium.members import GeneratedMember, generate_member, generate_operator_member
+from support.docs.pages import ROOT
 
 ALICE, BOB, CAROL = (generate_member(name) for name in ("alice", "bob", "carol"))
 OPERATOR, USER = (generate_operator_member(name) for name in ("operator", "user"))

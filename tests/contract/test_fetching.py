@@ -30,11 +30,11 @@ from ccf_operator.stage.staging import stage
 from contract.sandbox import RunningNode, Sandbox
 from contract.services import another_snapshot, newest_snapshot, snapshots_of
 from contract.versions import DEV5, LATEST, LTS, interfaces
-from members import generate_member
 from simulator import file_serving
 from simulator.versions import Build
-from unit.stage.transfers import VolumeTransfer
-from unit.stage.volumes import names, plan, plan_json, silent
+from support.consortium.members import generate_member
+from support.ledgers.transfers import VolumeTransfer
+from support.ledgers.volumes import names, plan, plan_json, silent
 
 
 @pytest.fixture(autouse=True)

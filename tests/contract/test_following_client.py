@@ -25,9 +25,9 @@ from ccf_operator.render.service_identity import identity_config_map
 from contract.proxies import serve
 from contract.real_nodes import EXECUTABLE, RealSandbox
 from contract.sandbox import RunningNode, Sandbox, until
-from example_client import EXAMPLES, following
-from members import generate_member
-from sample_app import install_journal
+from support.consortium.members import generate_member
+from support.consortium.sample_app import install_journal
+from support.docs.example_client import EXAMPLES, following
 
 Outcome = following.Outcome
 

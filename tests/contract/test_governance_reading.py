@@ -15,7 +15,7 @@ from ccf_operator.ccf.governance.reader import ask_governance
 from ccf_operator.ccf.governance.state import GovernanceState
 from contract.recordings import FIXTURES
 from contract.sandbox import RunningNode, Sandbox
-from members import generate_member, generate_operator_member
+from support.consortium.members import generate_member, generate_operator_member
 
 ALICE, BOB, CAROL = generate_member("alice"), generate_member("bob"), generate_operator_member("carol")
 

@@ -16,7 +16,7 @@ from ccf_operator.cli.errors import Exit
 from contract.real_nodes import EXECUTABLE, RealSandbox
 from contract.sandbox import Sandbox
 from contract.url_members import Members, save
-from members import generate_member
+from support.consortium.members import generate_member
 
 FILES = "--cert alice.crt --key alice.key --enc-key alice.enc"
 SIGN = "openssl dgst -sha384 -sign"

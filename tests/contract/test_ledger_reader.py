@@ -14,10 +14,10 @@ from ccf_operator.contract.backup_order import Location, RestoreOrder
 from contract.ccf_7 import cached_ccf_7
 from contract.sandbox import FIXTURES
 from simulator.merkle import SignMode
-from unit.backup.copies import copy, order, store_in
-from unit.ccf.old_signatures import EOL_LEDGER, FORGERIES, needs_eol_ledger, write_old_ledger
-from unit.ccf.written_service import WrittenService
-from unit.stage.volumes import silent, with_snapshots
+from support.backups.copies import copy, order, store_in
+from support.ledgers.old_signatures import EOL_LEDGER, FORGERIES, needs_eol_ledger, write_old_ledger
+from support.ledgers.volumes import silent, with_snapshots
+from support.ledgers.written_service import WrittenService
 
 pytestmark = pytest.mark.quick
 

@@ -31,9 +31,9 @@ from contract.proxies import load_balancer, self_signed, serve
 from contract.real_nodes import EXECUTABLE, RealSandbox
 from contract.sandbox import RunningNode, Sandbox, until
 from contract.versions import LATEST, LTS
-from members import generate_member
 from simulator.versions import Build, LedgerSignMode
-from unit.member import views
+from support.consortium import views
+from support.consortium.members import generate_member
 
 simulator_only = pytest.mark.skipif(EXECUTABLE is not None, reason="the test controls the simulator")
 

@@ -36,7 +36,7 @@ from contract.proxies import forwarder
 from contract.sandbox import Sandbox, until
 from contract.services import open_service, write
 from e2e.harness.agents import kill_all
-from members import generate_operator_member
+from support.consortium.members import generate_operator_member
 
 
 @pytest.fixture

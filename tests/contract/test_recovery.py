@@ -14,11 +14,11 @@ from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import GovernanceError
 from ccf_operator.render.ccf_config import config_json
 from contract.sandbox import RunningNode, Sandbox, until
-from sample_app import install_journal
 from simulator.exits import ABORT
 from simulator.faults import Faults
 from simulator.versions import Build
-from unit.render.orders import order_of
+from support.consortium.sample_app import install_journal
+from support.specs.orders import order_of
 
 pytestmark = pytest.mark.extended
 

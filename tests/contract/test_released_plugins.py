@@ -23,10 +23,10 @@ from ccf_operator.model.txid import TxID, recovered_tx_id
 from contract.released_source import release as release
 from contract.sandbox import RunningNode, Sandbox, until
 from contract.services import open_service
-from members import generate_member
-from unit.api.examples import enums, full_network_status, required_only, with_value
-from unit.cli import phases
-from unit.cli.kubectl_stub import Stub, stub
+from support.cli import phases
+from support.cli.kubectl_stub import Stub, stub
+from support.consortium.members import generate_member
+from support.specs.examples import enums, full_network_status, required_only, with_value
 
 pytestmark = pytest.mark.quick
 

@@ -16,7 +16,6 @@ from dataclasses import dataclass, replace
 import pytest
 import yaml
 
-from additions import ADDITIONS, AGENT, PODS
 from ccf_operator import __version__
 from ccf_operator.api.node_status import Backfill, Command
 from ccf_operator.cli.app import run
@@ -28,8 +27,9 @@ from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.node_spec import Platform
 from ccf_operator.render.pod import pod
 from contract.virtual_nodes import execute, generate, lifetime, send_signal
-from go_programs import build_program, evaluate
-from unit.render.orders import INPUTS, PLATFORM, confidential, order_of, spec
+from support.programs.go_programs import build_program, evaluate
+from support.specs.additions import ADDITIONS, AGENT, PODS
+from support.specs.orders import INPUTS, PLATFORM, confidential, order_of, spec
 
 PLAIN = {"image": f"registry.example/app@sha256:{'a' * 64}", "ccfVersion": "7.0.24"}
 COMMAND = ["/app/bank", "--data", "$(DATA)/$(UNSET)/$$(DATA)"]

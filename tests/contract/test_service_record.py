@@ -23,7 +23,7 @@ from ccf_operator.model.txid import TxID
 from contract.real_nodes import EXECUTABLE, RealSandbox
 from contract.sandbox import Sandbox, until
 from contract.url_members import KNOWN, Members, save
-from members import generate_member
+from support.consortium.members import generate_member
 
 REOPEN = f"reopen {KNOWN} --enc-key alice_enc.pem"
 RENEW = f"renew --days 90 {KNOWN}"

@@ -14,7 +14,7 @@ from ccf_operator.domain.effects import AcknowledgeState
 from ccf_operator.model import names
 from contract.real_nodes import EXECUTABLE, RealSandbox
 from contract.sandbox import RunningNode, Sandbox, until
-from members import generate_member, generate_operator_member
+from support.consortium.members import generate_member, generate_operator_member
 
 OPERATOR = generate_operator_member("operator")
 DATA = {"tls.crt": OPERATOR.certificate_pem, "tls.key": OPERATOR.key_pem}

@@ -29,10 +29,10 @@ from ccf_operator.model.txid import TxID
 from contract.sandbox import CONSTITUTION, Sandbox, until
 from contract.services import open_service
 from contract.url_members import KNOWN, Members, save, write_signature
-from members import generate_member
-from pages import Reading
-from unit.attestation import generated
-from unit.member import views
+from support.attestation import generated
+from support.consortium import views
+from support.consortium.members import generate_member
+from support.docs.pages import Reading
 
 WITNESS = "--witness state.json"
 

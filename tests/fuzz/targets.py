@@ -38,9 +38,9 @@ from ccf_operator.inputs.limits import NODE_ANSWER
 from ccf_operator.model.stored_formats import NewerFormat
 from ccf_operator.stage.node_files import BRIEF, FileUnavailable, NodeFiles
 from simulator.merkle import SignMode
-from unit.backup.copies import chunk, copy, order, store_in, written_on
-from unit.ccf.recorded_node import RECORDINGS
-from unit.ccf.written_service import WrittenService, endorsement
+from support.backups.copies import chunk, copy, order, store_in, written_on
+from support.ledgers.written_service import WrittenService, endorsement
+from support.recorded_node import RECORDINGS
 
 REAL = Path(__file__).parents[1] / "fixtures" / "ccf" / "ledgers" / "damaged"
 SERVICE = (REAL / "previous_service_cert.pem").read_text()

@@ -18,7 +18,7 @@ from obstore.store import AzureStore
 
 from ccf_operator.contract.backup_order import AUTHORITIES, Location, Provider
 from integration.bucket import authority_and_certificate
-from npm_programs import installed
+from support.programs.npm_programs import installed
 
 ACCOUNT, CONTAINER = "bankaccount", "backups"
 KEY = base64.b64encode(bytes(range(192, 256))).decode()

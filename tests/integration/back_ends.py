@@ -20,7 +20,7 @@ from integration import azurite
 from integration.bucket import BUCKET, KEYS, authority_and_certificate, plain_client, serving_bucket
 from integration.gcs_stand_in import serving_gcs
 from integration.minio import serving_minio
-from service_account_keys import key_file
+from support.service_account_keys import key_file
 
 
 @dataclass(frozen=True)

@@ -21,8 +21,8 @@ from ccf_operator.contract.layout import VERIFIED
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import survey_and_checkpoint
 from integration.bucket import BUCKET, KEYS, rclone_configuration, serving_private_bucket
-from unit.backup.copies import order, written_on
-from unit.stage.volumes import silent
+from support.backups.copies import order, written_on
+from support.ledgers.volumes import silent
 
 NEW = 10_000_000
 """Bytes that are written between the first copy and the second."""

@@ -20,7 +20,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 from cryptography.x509.oid import NameOID
 from obstore.store import S3Store
 
-from go_programs import build_program
+from support.programs.go_programs import build_program
 
 BUCKET, LOCKED = "backups", "locked"
 """The bucket that always exists, and the one that `make_locked_bucket` creates."""

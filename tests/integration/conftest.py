@@ -21,12 +21,12 @@ import pytest_asyncio
 import yaml
 
 from ccf_operator.kube.gateway import Gateway
-from debian import unpacked
 from integration.control_plane import ControlPlane, Program, controlled, running
 from integration.operator_member import SECRET, Grant, secret_of
 from integration.world.world import World, running_world
-from members import GeneratedMember, generate_member, generate_operator_member
-from terminal import Terminal
+from support.consortium.members import GeneratedMember, generate_member, generate_operator_member
+from support.docs.terminal import Terminal
+from support.programs.debian import unpacked
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 CHART = REPOSITORY / "charts/ccf-operator"

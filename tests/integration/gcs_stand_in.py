@@ -28,7 +28,7 @@ from ccf_operator.backup.s3_requests import SignedRequests
 from ccf_operator.contract.backup_order import Location, Provider
 from integration.bucket import BUCKET, KEY, SECRET
 from integration.mock_servers import Request, Response, serving
-from service_account_keys import EMAIL, private_key
+from support.service_account_keys import EMAIL, private_key
 
 _REFUSED = b"<Error><Code>AuthenticationRequired</Code><Message>Authentication required.</Message></Error>"
 

@@ -50,8 +50,8 @@ from integration.world.consortium import Consortium
 from integration.world.kubelet import Kubelet
 from integration.world.network_copies import apply_owned_objects, copy_network, read_network
 from integration.world.proxy import ApiProxy, Call, kubeconfig
-from members import generate_member
 from simulator import http1
+from support.consortium.members import generate_member
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 NAMESPACE, COPIES = "default", "copies"

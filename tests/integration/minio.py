@@ -14,8 +14,8 @@ from pathlib import Path
 
 from ccf_operator.backup.s3_requests import Connection, SignedRequests
 from ccf_operator.backup.store_errors import StoreFailed
-from conda_programs import installed
 from integration.bucket import BUCKET, KEY, SECRET
+from support.programs.conda_programs import installed
 
 PACKAGE = "minio-server=2025.01.20.14.49.07"
 DOMAIN = "s3.localhost"

@@ -8,7 +8,7 @@ from typing import Any
 
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
-from members import GeneratedMember
+from support.consortium.members import GeneratedMember
 
 SECRET = "bank-operator"
 

@@ -28,8 +28,8 @@ from ccf_operator.contract.layout import VERIFIED
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import survey_all_bytes
 from contract.ccf_7 import install_ccf_7
-from unit.ccf.written_service import WrittenService
-from unit.stage.volumes import silent
+from support.ledgers.volumes import silent
+from support.ledgers.written_service import WrittenService
 
 SIGNED_EVERY = 1000
 """Small entries between two signatures."""

@@ -6,10 +6,10 @@ import json
 
 import pytest
 
-from additions import ADDITIONS, AGENT, DEBUG, PODS, TOKEN
 from ccf_operator.api.spec import CCFNetworkSpec
-from endpoint_patterns import MISREAD, REFUSED_AT_ADMISSION, USABLE
 from integration.manifests import minimal
+from support.specs.additions import ADDITIONS, AGENT, DEBUG, PODS, TOKEN
+from support.specs.endpoint_patterns import MISREAD, REFUSED_AT_ADMISSION, USABLE
 
 
 def pods(**changes):

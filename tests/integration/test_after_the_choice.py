@@ -10,8 +10,8 @@ from ccf_operator.ccf.governance import gov_api
 from integration.world.network_watch import PATIENCE, NetworkWatch
 from integration.world.proxy import Call, Severed
 from integration.world.world import NETWORK, World
-from member_client import MemberClient
-from required_actions import required
+from support.consortium.member_client import MemberClient
+from support.required_actions import required
 
 
 async def recover_until_awaiting_members(world: World) -> str:

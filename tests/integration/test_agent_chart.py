@@ -10,8 +10,8 @@ import yaml
 
 from ccf_operator.attestation.policy import parse_policy
 from integration.agent_chart import ACT, AGENT_CHART, REQUIRED, VIRTUAL, options, pod_template, render
-from unit.attestation import generated_uvm
-from unit.releases.released import FIXTURES
+from support.attestation import generated_uvm
+from support.releases.released import FIXTURES
 
 MONITORING = {"metrics.serviceMonitor.enabled": True, "metrics.prometheusRule.enabled": True}
 HSM_TOOLS = {

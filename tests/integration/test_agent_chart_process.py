@@ -15,10 +15,10 @@ from ccf_operator.agent.policy_draft import draft
 from ccf_operator.agent.policy_file import parse_agent_policy
 from e2e.harness.agents import Agent
 from integration.agent_chart import ACT, AGENT_CHART, VIRTUAL, pod_template, render
-from members import generate_member
-from pages import blocks
-from unit.attestation.generated import NOW, evidence, pin_test_root
-from unit.attestation.generated_uvm import endorsement
+from support.attestation.generated import NOW, evidence, pin_test_root
+from support.attestation.generated_uvm import endorsement
+from support.consortium.members import generate_member
+from support.docs.pages import blocks
 
 COMMANDS = {
     "member.signCommand": """sh -c 'openssl dgst -sha384 -sign "$SIGNING_KEY"'""",

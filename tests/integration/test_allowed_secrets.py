@@ -7,11 +7,11 @@ import json
 import pytest
 import yaml
 
-from additions import AGENT, TOKEN
 from ccf_operator.model import labels
 from integration.conftest import CHART, Helm
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import NETWORK, World
+from support.specs.additions import AGENT, TOKEN
 
 VARIABLE = "CCF_OPERATOR_ALLOWED_SECRETS"
 BUCKET = {"s3": {"bucket": "ledgers", "endpoint": "https://127.0.0.1:1", "credentialsSecretRef": {"name": "bucket"}}}

@@ -5,7 +5,7 @@ from ccf_operator.model import labels
 from integration.cel_messages import message_of
 from integration.objects import until
 from integration.operator_process import operator
-from unit.domain.archive.given_archive import ARCHIVE
+from support.domain.given_archive import ARCHIVE
 
 
 def create(administrator, namespace, name, **spec):

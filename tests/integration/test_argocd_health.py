@@ -9,10 +9,10 @@ import pytest
 import yaml
 
 from ccf_operator.api.crd import INITIAL_STATUS, definitions
-from go_programs import build_program, evaluate
 from hack.argocd_health import RULES
-from unit.domain.backups.health_cases import OTHER_KINDS, RELEASED_CASES
-from unit.domain.health_cases import CASES, Case, object_of
+from support.domain.backups.health_cases import OTHER_KINDS, RELEASED_CASES
+from support.domain.health_cases import CASES, Case, object_of
+from support.programs.go_programs import build_program, evaluate
 
 RULE = RULES / "CCFNetwork/health.lua"
 FROM_KSTATUS = {"Current": "Healthy", "InProgress": "Progressing", "Failed": "Degraded"}

@@ -13,10 +13,11 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation.measurements import measure
 from ccf_operator.model.names import node_name
 from integration.alert_rules import ALERTS, BANK, DRILL, check_alerts, firing
-from unit.simulation import hang_history, scenarios
-from unit.simulation.cloud import production_network, replace_host
-from unit.simulation.history import History
-from unit.simulation.running_service import backups, primary
+from model import hang_history
+from model.cloud import production_network, replace_host
+from model.history import History
+from model.steps import scenarios
+from model.steps.running_service import backups, primary
 
 DOWN = "CCFNetworkDown"
 KUBELET_LIMIT = 'container_spec_memory_limit_bytes{job="kubelet"'

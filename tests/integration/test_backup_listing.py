@@ -20,9 +20,9 @@ from ccf_operator.contract.backup_listing import find_listing
 from ccf_operator.render.listing_pod import ListingPod, listing_pod
 from integration.back_ends import BACK_ENDS
 from integration.bucket import BUCKET, KEYS
-from unit.backup.copies import chunk, copy, order, store_in, written_on
-from unit.cli.kubectl_stub import stub
-from unit.stage.volumes import fingerprints
+from support.backups.copies import chunk, copy, order, store_in, written_on
+from support.cli.kubectl_stub import stub
+from support.ledgers.volumes import fingerprints
 
 
 @pytest.fixture(scope="module")

@@ -14,8 +14,8 @@ from integration.backups import CHUNKS_OF_10
 from integration.bucket import KEY, KEYS, SECRET, serving_bucket
 from integration.control_plane import ControlPlane
 from integration.world.world import NETWORK, World, running_world
-from pages import Block, Reading
-from terminal import Terminal
+from support.docs.pages import Block, Reading
+from support.docs.terminal import Terminal
 
 
 @pytest.fixture

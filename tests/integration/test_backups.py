@@ -17,7 +17,7 @@ from integration.operator_member import SECRET, usable
 from integration.orphaned_volumes import adoptable_volumes
 from integration.world.api import Raw
 from integration.world.world import NETWORK, World
-from required_actions import required
+from support.required_actions import required
 
 KEPT: dict[str, Any] = {"persistentVolumeClaim": {"claimName": "kept"}}
 

@@ -22,8 +22,8 @@ from ccf_operator.contract.backup_order import AUTHORITIES, Location
 from ccf_operator.contract.backup_report import Failure
 from integration.bucket import BUCKET, KEY, LOCKED, SECRET, PrivateStore, make_locked_bucket, serving_private_bucket
 from integration.minio import requests_to
-from unit.backup.copies import copy, order
-from unit.stage.volumes import with_snapshots
+from support.backups.copies import copy, order
+from support.ledgers.volumes import with_snapshots
 
 ANSWER = """<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials>
 <AccessKeyId>{key}</AccessKeyId><SecretAccessKey>{secret}</SecretAccessKey><SessionToken></SessionToken>

@@ -5,9 +5,9 @@ from __future__ import annotations
 import asyncio
 
 from integration.world.world import running_world
-from members import generate_member
-from pages import ROOT, Reading
-from terminal import Terminal
+from support.consortium.members import generate_member
+from support.docs.pages import ROOT, Reading
+from support.docs.terminal import Terminal
 
 ACCEPTED = "accepted and applied"
 CONSTITUTION = "\n".join(

@@ -25,7 +25,7 @@ from hack import crds
 from integration.conftest import CHART, OPERATOR_NAMESPACE, REPOSITORY, Helm
 from integration.control_plane import ControlPlane
 from integration.manifests import minimal
-from pages import blocks
+from support.docs.pages import blocks
 
 Create = Callable[..., dict[str, Any]]
 

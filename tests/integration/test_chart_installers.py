@@ -11,7 +11,7 @@ import pytest
 
 from integration.conftest import CHART, Helm
 from integration.control_plane import ControlPlane, running
-from released_checkouts import unpack
+from support.releases.released_checkouts import unpack
 
 GROUPS = ["", "apps", "batch", "policy", "networking.k8s.io", "rbac.authorization.k8s.io", "apiextensions.k8s.io"]
 POLICIES = "validatingadmissionpolicies,validatingadmissionpolicybindings"

@@ -11,7 +11,7 @@ from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
 from integration.conftest import CHART, Helm
 from integration.control_plane import ControlPlane
-from network_policies import Pod, default_deny, is_allowed
+from support.network_policies import Pod, default_deny, is_allowed
 
 API_SERVER, COLLECTOR = Pod("", {}, "192.0.2.1"), Pod("monitoring", {})
 

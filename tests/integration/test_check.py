@@ -12,8 +12,8 @@ from ccf_operator import __version__
 from ccf_operator.cli.errors import Exit
 from ccf_operator.model import labels
 from integration.manifests import minimal
-from pages import Reading
-from voting_rules import MAJORITY
+from support.consortium.voting_rules import MAJORITY
+from support.docs.pages import Reading
 
 RESOURCES = {"requests": {"cpu": "1", "memory": "256Mi"}}
 STORED = "pods,pvc,configmaps,resourcequotas,events,ccfnetworks,ccfbackups,ccfbackupschedules"

@@ -37,8 +37,8 @@ from integration.control_plane import ControlPlane
 from integration.orphaned_volumes import adoptable_volumes, collect_garbage, create_again
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World, running_world
-from members import GeneratedMember, generate_member
-from required_actions import node_ids_to_remove, nodes_to_trust
+from support.consortium.members import GeneratedMember, generate_member
+from support.required_actions import node_ids_to_remove, nodes_to_trust
 
 NAMES = ("alice", "bob", "carol")
 

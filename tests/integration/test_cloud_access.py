@@ -31,7 +31,7 @@ from integration.back_ends import mount_secret
 from integration.bucket import BUCKET, KEYS, serving_bucket
 from integration.gcs_stand_in import serving_gcs
 from integration.mock_servers import forward_proxy, serving
-from service_account_keys import key_file
+from support.service_account_keys import key_file
 
 SHORT = timedelta(seconds=2)
 """The time limit for requests that are meant to fail, which limits their retries."""

@@ -13,12 +13,12 @@ from pathlib import Path
 
 import httpx
 
-from image_python import REPOSITORY, image_python
 from integration import manifests
 from integration.control_plane import running
 from integration.mock_servers import forward_proxy, serving
 from integration.old_certificates import old_certificates
 from integration.operator_process import OPERATOR, operator
+from support.programs.image_python import REPOSITORY, image_python
 
 HOST = "0.0.0.0"
 API = {"gateway", "watches"}

@@ -6,8 +6,8 @@ import json
 
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.domain.spec_references import resolve
-from pages import Reading
-from terminal import Terminal
+from support.docs.pages import Reading
+from support.docs.terminal import Terminal
 
 
 def test_documented_commands_apply_a_network_whose_references_resolve(personal_environment, tmp_path):

@@ -19,7 +19,7 @@ from integration.control_plane import controlled, running
 from integration.manifests import minimal
 from integration.objects import until
 from integration.reconcilers import planning, reconciler_of, with_finalizer
-from pages import Reading
+from support.docs.pages import Reading
 
 CRD = "ccfnetworks.ccf.dev"
 

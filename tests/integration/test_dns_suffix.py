@@ -10,7 +10,7 @@ from integration.operator_member import SECRET, Grant, secret_of, usable
 from integration.rollouts import complete
 from integration.world.cluster_dns import DOMAIN
 from integration.world.world import World
-from members import generate_operator_member
+from support.consortium.members import generate_operator_member
 
 ZONE = "ccf.test"
 

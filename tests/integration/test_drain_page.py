@@ -13,8 +13,8 @@ from integration.budgets import allowed
 from integration.operator_member import SECRET, usable
 from integration.rollouts import complete
 from integration.world.world import World
-from pages import Reading
-from terminal import Terminal
+from support.docs.pages import Reading
+from support.docs.terminal import Terminal
 
 pytestmark = pytest.mark.usefixtures("controllers")
 

@@ -13,9 +13,9 @@ import pytest
 from integration.world.api import ApiError
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
-from pages import Reading
-from required_actions import required
-from terminal import Terminal
+from support.docs.pages import Reading
+from support.docs.terminal import Terminal
+from support.required_actions import required
 
 MERGE = "application/merge-patch+json"
 

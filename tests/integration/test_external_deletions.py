@@ -12,7 +12,7 @@ import pytest
 
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
-from required_actions import required
+from support.required_actions import required
 
 pytestmark = pytest.mark.usefixtures("controllers")
 

@@ -9,7 +9,7 @@ import yaml
 
 from integration.conftest import REPOSITORY
 from integration.control_plane import ControlPlane
-from unit.domain.health_cases import CASES, object_of
+from support.domain.health_cases import CASES, object_of
 
 RESULTS = {"inProgress": "InProgress", "failed": "Failed", "current": "Current"}
 """Flux reports the result of the first expression that is true, and otherwise InProgress."""

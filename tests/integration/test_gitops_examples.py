@@ -11,7 +11,7 @@ from pathlib import Path
 
 import yaml
 
-from pages import ROOT
+from support.docs.pages import ROOT
 
 
 def test_flux_example_builds_and_the_api_server_accepts_its_network(control_plane, helm, tmp_path):

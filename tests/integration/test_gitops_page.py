@@ -8,9 +8,9 @@ from ccf_operator.kube.gateway import Gateway
 from hack.argocd_health import RULES
 from integration.control_plane import ControlPlane
 from integration.manifests import minimal
-from pages import Reading
-from terminal import Terminal
-from unit.domain.health_cases import CASES, object_of
+from support.docs.pages import Reading
+from support.docs.terminal import Terminal
+from support.domain.health_cases import CASES, object_of
 
 
 async def test_documented_commands_configure_argo_cd_and_wait_for_the_network(

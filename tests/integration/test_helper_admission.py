@@ -17,7 +17,7 @@ from ccf_operator.render.node_spec import order
 from integration.backups import CHUNKS_OF_10
 from integration.objects import until
 from integration.world.world import NETWORK, World
-from unit.render import orders
+from support.specs import orders
 
 ADMISSION = "/apis/admissionregistration.k8s.io/v1"
 CLASSES = "/apis/scheduling.k8s.io/v1/priorityclasses"

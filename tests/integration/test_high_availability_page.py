@@ -17,8 +17,8 @@ from integration.manifests import minimal
 from integration.objects import provide, until
 from integration.operator_process import OperatorProcess, operator
 from integration.plain_http import plain_client
-from pages import Reading
-from terminal import Terminal
+from support.docs.pages import Reading
+from support.docs.terminal import Terminal
 
 RELEASE = "ccf-operator"
 """The operator's namespace in the documented commands."""

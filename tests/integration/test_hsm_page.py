@@ -11,13 +11,13 @@ from pathlib import Path
 
 import pytest
 
-from debian import installed
 from integration.control_plane import ControlPlane
 from integration.world.world import running_world
-from members import GeneratedMember, generate_member
-from pages import Reading
-from required_actions import required
-from terminal import Terminal
+from support.consortium.members import GeneratedMember, generate_member
+from support.docs.pages import Reading
+from support.docs.terminal import Terminal
+from support.programs.debian import installed
+from support.required_actions import required
 
 PIN = "5678"
 

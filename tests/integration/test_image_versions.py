@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from integration.world.world import World
-from required_actions import required
+from support.required_actions import required
 
 
 @pytest.mark.extended

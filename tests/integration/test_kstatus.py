@@ -11,14 +11,14 @@ import pytest
 from ccf_operator.controller.backup_schedules import BackupSchedules
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.model import labels
-from go_programs import build_program, evaluate
 from integration.conftest import Helm
 from integration.control_plane import ControlPlane
 from integration.manifests import minimal
-from unit.domain.archive.given_archive import ARCHIVE
-from unit.domain.backups.given_schedule import COPY
-from unit.domain.backups.health_cases import OTHER_KINDS
-from unit.domain.health_cases import CASES, Case, object_of
+from support.domain.backups.given_schedule import COPY
+from support.domain.backups.health_cases import OTHER_KINDS
+from support.domain.given_archive import ARCHIVE
+from support.domain.health_cases import CASES, Case, object_of
+from support.programs.go_programs import build_program, evaluate
 
 SPECS = {
     "CCFArchive": ARCHIVE,

@@ -15,10 +15,10 @@ import pytest_asyncio
 from ccf_operator.model.identity import expires_at, key_fingerprint
 from integration.control_plane import ControlPlane
 from integration.world.world import World, running_world
-from members import GeneratedMember, generate_member
-from pages import Reading
-from required_actions import nodes_to_trust
-from terminal import Terminal
+from support.consortium.members import GeneratedMember, generate_member
+from support.docs.pages import Reading
+from support.docs.terminal import Terminal
+from support.required_actions import nodes_to_trust
 
 THRESHOLD = {"actions": [{"name": "set_recovery_threshold", "args": {"recovery_threshold": 1}}]}
 

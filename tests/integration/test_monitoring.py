@@ -35,10 +35,10 @@ from integration.conftest import CHART
 from integration.manifests import minimal
 from integration.objects import provide, until
 from integration.operator_process import operator
-from pages import ROOT
-from unit.domain.archive.given_archive import status_after
-from unit.domain.backups.given_schedule import backup, failed, hour, view
-from unit.simulation import scenarios
+from model.steps import scenarios
+from support.docs.pages import ROOT
+from support.domain.backups.given_schedule import backup, failed, hour, view
+from support.domain.given_archive import status_after
 
 MINUTE = 60
 LEADS = "ccf_operator_leader"

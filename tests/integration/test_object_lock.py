@@ -24,8 +24,8 @@ from integration.back_ends import mount_secret
 from integration.bucket import BUCKET, KEYS, plain_client, serving_bucket
 from integration.faulty_store import faulty, refuse
 from integration.minio import DOMAIN, create_locked_bucket, requests_to, serving_minio
-from unit.backup.copies import chunk, copy, order, wanted, written_on
-from unit.stage.volumes import silent
+from support.backups.copies import chunk, copy, order, wanted, written_on
+from support.ledgers.volumes import silent
 
 SERVERS = {"minio": serving_minio, "versitygw": serving_bucket}
 

@@ -8,7 +8,7 @@ import pytest
 
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
-from required_actions import required
+from support.required_actions import required
 
 MOUNT_ERROR = "mount failed: exit status 32"
 

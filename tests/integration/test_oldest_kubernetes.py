@@ -13,7 +13,6 @@ import shutil
 import pytest
 import yaml
 
-from additions import ADDITIONS, AGENT
 from ccf_operator.api.backup_location import BackupLocation, Destination
 from ccf_operator.cli.preflight import sample_objects
 from ccf_operator.model import labels
@@ -24,8 +23,9 @@ from integration import agent_chart
 from integration.conftest import CHART, OPERATOR_USER
 from integration.control_plane import running
 from integration.manifests import minimal
-from released_checkouts import LATEST_RELEASE, unpack
-from unit.render import orders
+from support.releases.released_checkouts import LATEST_RELEASE, unpack
+from support.specs import orders
+from support.specs.additions import ADDITIONS, AGENT
 
 OLDEST = re.search(r"1\.\d+", yaml.safe_load((CHART / "Chart.yaml").read_text())["kubeVersion"])[0]
 VERSION = os.environ.get("KUBERNETES_VERSION") or OLDEST

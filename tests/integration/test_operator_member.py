@@ -34,10 +34,10 @@ from integration.operator_member import SECRET, Grant, condition, gone, kill_one
 from integration.operator_process import operator
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
-from member_client import MemberClient
-from members import generate_member, generate_operator_member
-from required_actions import required
-from unit.domain.given import pod, record
+from support.consortium.member_client import MemberClient
+from support.consortium.members import generate_member, generate_operator_member
+from support.domain.given import pod, record
+from support.required_actions import required
 
 SPEC: dict[str, Any] = {"operatorMember": {"secretRef": {"name": SECRET}}}
 

@@ -13,8 +13,8 @@ from integration.operator_member import condition, gone, kill_one_node, usable
 from integration.rollouts import NEW_IMAGE, complete
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
-from pages import ROOT, Reading
-from terminal import Terminal
+from support.docs.pages import ROOT, Reading
+from support.docs.terminal import Terminal
 
 
 @pytest.fixture

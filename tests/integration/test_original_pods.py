@@ -12,7 +12,7 @@ from ccf_operator.model import labels
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.helper_pods import scanner_pod
 from integration.objects import until
-from unit.render import orders
+from support.specs import orders
 
 
 @pytest.fixture

@@ -18,10 +18,10 @@ from ccf_operator.contract.backup_order import Location
 from ccf_operator.contract.site_signals import Heartbeat
 from integration.bucket import KEYS
 from integration.minio import create_locked_bucket, serving_minio
-from unit.backup.archive_logs import order_of, ship
-from unit.backup.copies import wanted, written_on
-from unit.backup.followed_archive import FollowedArchive, entries_of, write
-from unit.stage.volumes import silent
+from support.backups.archive_logs import order_of, ship
+from support.backups.copies import wanted, written_on
+from support.backups.followed_archive import FollowedArchive, entries_of, write
+from support.ledgers.volumes import silent
 
 RECORDS = range(1, 12)
 

@@ -16,7 +16,7 @@ from ccf_operator.model import labels
 from integration.world.api import Api, ApiError
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World, joined
-from required_actions import required
+from support.required_actions import required
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from integration.world.world import World
-from pages import Reading
-from terminal import Terminal
+from support.docs.pages import Reading
+from support.docs.terminal import Terminal
 
 
 @pytest.fixture

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from integration.world.world import World
-from required_actions import required
+from support.required_actions import required
 
 
 async def test_rejected_pods_do_not_count_as_terminated_until_the_kubelet_reports_their_exit(world: World) -> None:

@@ -12,7 +12,7 @@ from integration.orphaned_volumes import adoptable_volumes, create_again
 from integration.world.api import Raw
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import NETWORK, World
-from required_actions import required
+from support.required_actions import required
 
 KINDS = {
     "Pod": "api/v1/{}/pods",

@@ -14,10 +14,10 @@ from integration.rollouts import NEW_IMAGE, complete
 from integration.world.consortium import NotWritten
 from integration.world.network_watch import PATIENCE
 from integration.world.world import World
-from members import generate_operator_member
-from required_actions import required
 from simulator.quote import host_data
 from simulator.versions import Build
+from support.consortium.members import generate_operator_member
+from support.required_actions import required
 
 LAST_OF_6, NEWEST_OF_7 = (f"registry.example/ccf-simulator:{version}" for version in ("6.0.28", "7.0.24"))
 MEMBER = {"operatorMember": {"secretRef": {"name": SECRET}}}

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 from integration.world.world import World
-from pages import Reading
-from required_actions import node_ids_to_remove, nodes_to_trust
-from terminal import Terminal
+from support.docs.pages import Reading
+from support.docs.terminal import Terminal
+from support.required_actions import node_ids_to_remove, nodes_to_trust
 
 
 @pytest.fixture

@@ -6,7 +6,7 @@ import pytest
 
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
-from required_actions import required
+from support.required_actions import required
 
 DESTRUCTIVE_COMMANDS = ("kubectl taint", "delete pod", "delete ccf", '"Start"')
 

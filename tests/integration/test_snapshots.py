@@ -18,7 +18,7 @@ from integration.objects import until
 from integration.world.api import Raw
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
-from required_actions import nodes_to_trust
+from support.required_actions import nodes_to_trust
 
 EVERY_10 = {"txCount": 10}
 

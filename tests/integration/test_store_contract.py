@@ -24,9 +24,9 @@ from ccf_operator.backup.verification import verify_stored
 from ccf_operator.contract.backup_report import Failure
 from ccf_operator.model.txid import TxID
 from integration.back_ends import BACK_ENDS
-from unit.backup.archive_logs import failover, ship
-from unit.backup.copies import copy, order, wanted
-from unit.stage.volumes import silent, with_snapshots
+from support.backups.archive_logs import failover, ship
+from support.backups.copies import copy, order, wanted
+from support.ledgers.volumes import silent, with_snapshots
 
 
 @pytest.fixture(scope="module", params=BACK_ENDS)

@@ -13,8 +13,8 @@ from ccf_operator.contract.backup_report import BackupReport, Failure, parse_rep
 from ccf_operator.model.txid import TxID
 from integration.bucket import BUCKET, KEY, SECRET, serving_bucket
 from integration.faulty_store import FaultyStore, cut, faulty, refuse
-from unit.backup.copies import order
-from unit.stage.volumes import with_snapshots
+from support.backups.copies import order
+from support.ledgers.volumes import with_snapshots
 
 DEADLINE = 4.0
 """The number of seconds that a backup may run without progress."""

@@ -8,10 +8,10 @@ from pathlib import Path
 from typing import Any
 
 from ccf_operator.kube.gateway import Gateway
-from collector import collecting
 from integration.manifests import minimal
 from integration.objects import provide, until
 from integration.operator_process import operator
+from support.collector import collecting
 
 
 async def test_reconciles_are_exported_as_traces_whose_ids_appear_in_the_log(

@@ -13,8 +13,8 @@ from ccf_operator.api.rollout_status import RolloutPhase
 from integration.rollouts import NEW_IMAGE, complete
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
-from pages import Block, Reading
-from terminal import Terminal
+from support.docs.pages import Block, Reading
+from support.docs.terminal import Terminal
 
 
 @pytest.fixture

@@ -11,7 +11,7 @@ import pytest
 from ccf_operator.kube.gateway import Gateway
 from integration.control_plane import ControlPlane
 from integration.manifests import minimal
-from unit.domain.health_cases import CASES, Case, object_of
+from support.domain.health_cases import CASES, Case, object_of
 
 BY_NAME = {case.name: case for case in CASES}
 

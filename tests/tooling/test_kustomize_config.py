@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from ccf_operator.api.references import OBJECT_NAME_PATTERN
 from hack.kustomize_config import configuration, fields
-from pages import ROOT
+from support.docs.pages import ROOT
 
 NAMED_BY_THE_OPERATOR = {
     "spec/restore/backup",

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-import levels
+from support.suite import levels
 
 REPORT = """<testsuites><testsuite name="pytest" tests="3" failures="{failures}" errors="0" skipped="1">
 <testcase name="quick" time="0.1"/><testcase name="slow" time="9.5"/><testcase name="middling" time="2"/>

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from pages import ROOT
+from support.docs.pages import ROOT
 
 OWNER = 4321
 

@@ -11,7 +11,7 @@ from ccf_operator.cli.errors import Exit
 from e2e.harness.environment import existing_setting
 from e2e.harness.kubectl import Kubectl
 from e2e.harness.recommended_setup import recommended_network
-from unit.cli.kubectl_stub import stub
+from support.cli.kubectl_stub import stub
 
 
 def test_network_differs_from_the_written_files_only_in_four_settings(tmp_path, tmp_path_factory, monkeypatch) -> None:

@@ -9,7 +9,7 @@ import zipfile
 
 import pytest
 
-from pages import ROOT
+from support.docs.pages import ROOT
 
 
 def build(kind, project, out):

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from slices import parse_slice
+from support.suite.slices import parse_slice
 
 ROOT = Path(__file__).parents[2]
 TESTS = """
@@ -36,7 +36,16 @@ def collect(tmp_path):
     variables = os.environ | {"PYTHONPATH": str(ROOT / "tests"), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
 
     def run(*arguments):
-        command = [sys.executable, "-m", "pytest", "-p", "slices", "--collect-only", "--quiet", *arguments]
+        command = [
+            sys.executable,
+            "-m",
+            "pytest",
+            "-p",
+            "support.suite.slices",
+            "--collect-only",
+            "--quiet",
+            *arguments,
+        ]
         done = subprocess.run(command, cwd=tmp_path, env=variables, capture_output=True, text=True, check=True)
         return re.findall(r"(?m)^second/\S+::test_(\S+)$", done.stdout)
 

@@ -16,7 +16,7 @@ from packaging.requirements import Requirement
 from ccf_operator import __version__
 from ccf_operator.controller.settings import load
 from hack import release
-from pages import ROOT
+from support.docs.pages import ROOT
 
 SOURCE = ROOT / "operator"
 FULL = tomllib.loads((ROOT / "pyproject.toml").read_text())

@@ -14,11 +14,11 @@ import httpx
 
 from ccf_operator.ccf.governance import gov_api
 from integration.world.images import program
-from member_client import MemberClient
-from members import GeneratedMember
-from sample_app import install_journal
 from simulator.node import SimulatedNode
 from simulator.quote import host_data
+from support.consortium.member_client import MemberClient
+from support.consortium.members import GeneratedMember
+from support.consortium.sample_app import install_journal
 
 FIXTURES = Path(__file__).resolve().parents[2] / "fixtures/ccf"
 FILES = ("validate.js", "apply.js", "resolve.js", "actions.js")

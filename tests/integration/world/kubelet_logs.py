@@ -7,7 +7,7 @@ import ssl
 from collections.abc import Callable
 from pathlib import Path
 
-from members import generate_operator_member
+from support.consortium.members import generate_operator_member
 
 Logs = Callable[[str, str], str | None]
 """Takes a pod name and a container name, and returns the container's output, or None if there is no such container."""

@@ -27,8 +27,8 @@ from integration.world.network_watch import PATIENCE, NetworkWatch
 from integration.world.operators import RunningOperator
 from integration.world.proxy import Call, Hook, nothing
 from integration.world.receivers import receivers_ended
-from members import GeneratedMember
 from simulator.node import SimulatedNode
+from support.consortium.members import GeneratedMember
 
 NETWORK = "bank"
 _DONE = range(200, 300)

@@ -3,7 +3,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from e2e.demo import keys
-from members import generate_member, generate_operator_member
+from support.consortium.members import generate_member, generate_operator_member
 
 
 def test_only_the_owner_can_read_the_keys(tmp_path: Path) -> None:

@@ -3,7 +3,7 @@ from __future__ import annotations
 import re
 
 from hack import chart_values_page
-from pages import ROOT
+from support.docs.pages import ROOT
 
 ROW = re.compile(r"^\| `([^`]+)` \| (.+?) \| `(.*)` \| (.*) \|$", re.MULTILINE)
 

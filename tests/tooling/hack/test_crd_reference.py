@@ -7,7 +7,7 @@ import pytest
 
 from ccf_operator.api.crd import Schema, definition
 from hack import crd_reference
-from pages import ROOT
+from support.docs.pages import ROOT
 
 
 @pytest.mark.parametrize("name", crd_reference.pages())

@@ -4,7 +4,7 @@ from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.status import Phase
 from hack import dashboard
-from pages import ROOT
+from support.docs.pages import ROOT
 
 
 def test_dashboard_in_the_chart_is_up_to_date() -> None:

@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 from hack import release
-from pages import ROOT
+from support.docs.pages import ROOT
 
 
 def test_archive_is_identical_regardless_of_the_order_of_its_files() -> None:

@@ -6,7 +6,7 @@ import re
 from xml.etree import ElementTree
 
 from hack import status_picture
-from pages import ROOT
+from support.docs.pages import ROOT
 
 PICTURE = ROOT / "docs/images/status.svg"
 

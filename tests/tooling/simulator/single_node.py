@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Any
 
 from ccf_operator.ccf.governance import gov_api as messages
-from members import GeneratedMember
 from simulator import app, governance
 from simulator.gov_tables import (
     ENDORSED_CERTIFICATES,
@@ -31,6 +30,7 @@ from simulator.ledger_crypto import LedgerSecrets, new_key
 from simulator.merkle import Signer
 from simulator.shares import EncryptedSecretsHistory
 from simulator.versions import Behaviour, Build
+from support.consortium.members import GeneratedMember
 
 FIXTURES = Path(__file__).parents[2] / "fixtures/ccf"
 CONSTITUTION = "\n".join(

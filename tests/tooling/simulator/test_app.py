@@ -5,10 +5,10 @@ import json
 import pytest
 
 from ccf_operator.ccf.governance import gov_api as messages
-from members import generate_member
-from sample_app import install_journal
 from simulator import app
 from simulator.gov_types import Request
+from support.consortium.members import generate_member
+from support.consortium.sample_app import install_journal
 from tooling.simulator.single_node import SingleNode, body, error
 
 MEMBER = generate_member("member0")

@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from members import generate_member
 from simulator import cbor, cose
+from support.consortium.members import generate_member
 
 MEMBER, OTHER = generate_member("a"), generate_member("b")
 HEADER = {"ccf.gov.msg.type": "ballot", "ccf.gov.msg.created_at": 1_800_000_000, "ccf.gov.msg.proposal_id": "ab"}

@@ -8,13 +8,13 @@ import ccf.cose
 import pytest
 
 from ccf_operator.ccf.governance import gov_api as messages
-from members import GeneratedMember, generate_member, generate_operator_member
 from simulator import constitution
 from simulator.gov_tables import MEMBER_ACKS, SERVICE_INFO, SIGNATURES
 from simulator.gov_types import Request
 from simulator.identity import KeyPair, signing_request
 from simulator.javascript import ScriptError
 from simulator.versions import Build
+from support.consortium.members import GeneratedMember, generate_member, generate_operator_member
 from tooling.simulator.single_node import CONSTITUTION, FIXTURES, NOW, SingleNode, body, error
 
 MEMBERS = [generate_member(f"member{i}") for i in range(3)]

@@ -11,7 +11,7 @@ from simulator.kv import Store, TxID
 from simulator.ledger import LedgerDirectory, LedgerError
 from simulator.ledger_crypto import LedgerSecrets
 from simulator.ledger_replay import PublicReplay, RecoveredPoint, replay_public
-from unit.ccf.written_service import WrittenService
+from support.ledgers.written_service import WrittenService
 
 LEDGERS = Path(__file__).parents[2] / "fixtures" / "ccf" / "ledgers"
 

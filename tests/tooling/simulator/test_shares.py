@@ -15,9 +15,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from ccf_operator.ccf.governance import gov_api as messages
-from members import GeneratedMember, generate_member
 from simulator.gov_tables import RECOVERY_SHARES, SERVICE_INFO, SUBMITTED_SHARES
 from simulator.shares import EncryptedSecretsHistory, Share, combine, split
+from support.consortium.members import GeneratedMember, generate_member
 from tooling.simulator.single_node import FIXTURES, NOW, SingleNode, body, error
 
 MEMBERS = [generate_member(f"member{i}") for i in range(3)]

@@ -10,7 +10,7 @@ from ccf_operator.agent import sites as sites_module
 from ccf_operator.agent.observing import probe_services
 from ccf_operator.agent.sites import Sites
 from ccf_operator.member import reading
-from unit.member import views
+from support.consortium import views
 
 URL = "https://bank.example"
 OLD = views.witnessed("old").identity

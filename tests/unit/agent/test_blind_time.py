@@ -17,7 +17,7 @@ from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.agent_state import State, Stored
 from ccf_operator.model.txid import TxID
 from e2e.harness.agents import virtual_policy
-from unit.member.views import NOW, POLICY, identity, summary, view, witnessed
+from support.consortium.views import NOW, POLICY, identity, summary, view, witnessed
 
 OLD = {"summary": summary("old", "Open", recovery_count=0, create_tx_id=TxID(2, 1)), "witnessed": witnessed()}
 DOWN = {"answering": {identity("old").key: ()}}

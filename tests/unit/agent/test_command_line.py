@@ -27,8 +27,8 @@ from ccf_operator.agent.state_directory import StateDirectory
 from ccf_operator.member.agent_state import Stored, initial_state
 from ccf_operator.model.identity import key_fingerprint
 from e2e.harness.agents import SOURCE, Agent, virtual_policy
-from members import generate_operator_member
-from pages import ROOT
+from support.consortium.members import generate_operator_member
+from support.docs.pages import ROOT
 
 MEMBER, OTHER, SERVICE = (generate_operator_member(name) for name in ("member", "other", "service"))
 STORED = Stored(initial_state(read_identity(SERVICE.certificate_pem.encode(), "service")), MEMBER.member_id)

@@ -21,8 +21,19 @@ from ccf_operator.member.agent_state import (
 )
 from ccf_operator.member.records import Witnessed
 from ccf_operator.model.txid import TxID
-from unit.member import views
-from unit.member.views import SEEN, governance, id_of, identity, member, opening, proposal, summary, view, witnessed
+from support.consortium import views
+from support.consortium.views import (
+    SEEN,
+    governance,
+    id_of,
+    identity,
+    member,
+    opening,
+    proposal,
+    summary,
+    view,
+    witnessed,
+)
 
 SHARES = "WaitingForRecoveryShares"
 OLD = summary("old", "Open", recovery_count=0, create_tx_id=TxID(2, 1))

@@ -20,7 +20,7 @@ from ccf_operator.member.external_command import parse_command
 from ccf_operator.member.keys import KeyFailure
 from e2e.harness.agents import COMMAND, SOURCE, Agent, virtual_policy
 from e2e.harness.waiting import eventually
-from members import generate_operator_member
+from support.consortium.members import generate_operator_member
 
 pytestmark = pytest.mark.component
 

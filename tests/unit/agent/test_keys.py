@@ -20,7 +20,7 @@ from ccf_operator.member.external_command import parse_command
 from ccf_operator.member.keys import TEST_MESSAGE, KeyFailure, Keys, file_signer
 from ccf_operator.member.opening import opening_actions
 from ccf_operator.member.records import Governance, Identity, ServiceView, Summary
-from members import generate_operator_member
+from support.consortium.members import generate_operator_member
 
 SHARE = b"\x01\0\0\0" + bytes(range(40))
 

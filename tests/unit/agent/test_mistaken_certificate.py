@@ -10,7 +10,7 @@ from ccf_operator.agent.audit_log import Event
 from ccf_operator.agent.member_requests import read_identity
 from ccf_operator.agent.state_directory import StateDirectory
 from ccf_operator.member.agent_state import Stored, initial_state
-from members import generate_operator_member
+from support.consortium.members import generate_operator_member
 
 OLD, NEW, OTHER = (
     read_identity(generate_operator_member(name).certificate_pem.encode(), name) for name in ("old", "new", "other")

@@ -8,7 +8,7 @@ from ccf_operator.agent.observation import Observation
 from ccf_operator.agent.settings import Mode, Settings
 from ccf_operator.member.agent_state import State, from_document, to_document
 from ccf_operator.model.txid import TxID
-from unit.member.views import NOW, POLICY, SEEN, id_of, identity, summary, view, witnessed
+from support.consortium.views import NOW, POLICY, SEEN, id_of, identity, summary, view, witnessed
 
 SETTINGS = Settings(Mode.ACT, POLICY, id_of("alice"), old_service_down_for=0.0)
 REUSED = TxID(4, 45)

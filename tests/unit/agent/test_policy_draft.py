@@ -12,8 +12,8 @@ from ccf_operator.attestation import endorsements
 from ccf_operator.attestation.evidence import Evidence
 from ccf_operator.member.errors import Untrusted
 from ccf_operator.member.node_checks import check_nodes
-from unit.attestation.generated import NOW, evidence, pin_test_root
-from unit.attestation.generated_uvm import endorsement
+from support.attestation.generated import NOW, evidence, pin_test_root
+from support.attestation.generated_uvm import endorsement
 
 A, B, C = (digit * 64 for digit in "abc")
 

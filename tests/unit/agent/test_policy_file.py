@@ -9,7 +9,7 @@ from ccf_operator.agent.settings import Mode
 from ccf_operator.attestation.policy import parse_policy
 from ccf_operator.inputs import kubectl_yaml, limits
 from ccf_operator.inputs.user_text import BadInput
-from pages import ROOT
+from support.docs.pages import ROOT
 
 ATTESTATION = {"acceptVirtual": True, "hostData": ["12" * 32]}
 SMALLEST = f"attestation: {json.dumps(ATTESTATION)}\nmode: Act\n"

@@ -7,7 +7,7 @@ import pytest
 from ccf_operator.agent.monitoring import respond
 from ccf_operator.agent.report import Problem, Report
 from ccf_operator.agent.settings import Mode
-from unit.member import views
+from support.consortium import views
 
 
 @pytest.mark.parametrize(

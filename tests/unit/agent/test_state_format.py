@@ -10,7 +10,7 @@ import pytest
 from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.agent_state import from_document, to_document
 from ccf_operator.model.txid import TxID
-from unit.member.views import governance, identity
+from support.consortium.views import governance, identity
 
 FIXTURE = Path(__file__).parents[2] / "fixtures" / "agent" / "state-1.json"
 

@@ -11,7 +11,7 @@ from ccf_operator.api.attempt_status import Candidate
 from ccf_operator.api.compatibility import from_stored, needs_rewrite, to_stored
 from ccf_operator.api.served_fields import lacking
 from ccf_operator.api.status import NetworkStatus
-from unit.api.examples import enums, full_network_status, required_only, value_at, with_value
+from support.specs.examples import enums, full_network_status, required_only, value_at, with_value
 
 FULL = full_network_status()
 

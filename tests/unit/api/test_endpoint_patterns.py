@@ -7,15 +7,15 @@ import re
 
 import pytest
 
-from additions import DEBUG
 from ccf_operator.api.endpoint_patterns import unusable_patterns
 from ccf_operator.api.node_status import Command
 from ccf_operator.domain.obstacles.sources import find_obstacles
 from ccf_operator.render.ccf_config import config_json
-from endpoint_patterns import FOUND_BY_THE_OPERATOR, MISREAD, REFUSED_AT_ADMISSION, USABLE
-from unit.domain import given
+from support.domain import given
+from support.specs.additions import DEBUG
+from support.specs.endpoint_patterns import FOUND_BY_THE_OPERATOR, MISREAD, REFUSED_AT_ADMISSION, USABLE
+from support.specs.orders import order_of
 from unit.domain.presentation.running_network import running
-from unit.render.orders import order_of
 
 
 def served_paths(command, patterns):

@@ -3,7 +3,7 @@
 import pytest
 
 from ccf_operator.api.attempt_status import Candidate, Survey
-from unit.domain.given import attempt, configuration, node_id, record, status
+from support.domain.given import attempt, configuration, node_id, record, status
 
 
 def attempt_that_finds_the_node_at(seqno):

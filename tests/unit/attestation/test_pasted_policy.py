@@ -9,7 +9,7 @@ import yaml
 
 from ccf_operator.attestation.policy import parse_policy
 from ccf_operator.inputs.user_text import BadInput
-from unit.attestation.generated import POLICY
+from support.attestation.generated import POLICY
 
 FORMS = {
     "JSON with tabs": json.dumps(yaml.load(POLICY, yaml.BaseLoader), indent="\t"),

@@ -8,8 +8,8 @@ import pytest
 from ccf_operator.attestation.policy import Policy, parse_policy
 from ccf_operator.attestation.report import Product
 from ccf_operator.inputs.user_text import BadInput
-from pages import ROOT
-from unit.attestation.generated import HOST_DATA, MEASUREMENT, POLICY
+from support.attestation.generated import HOST_DATA, MEASUREMENT, POLICY
+from support.docs.pages import ROOT
 
 HOST = f"hostData: [{HOST_DATA.hex()}]\n"
 

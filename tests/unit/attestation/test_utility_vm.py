@@ -10,9 +10,9 @@ from ccf_operator.attestation.report import BadEvidence
 from ccf_operator.attestation.utility_vm import endorsed_vm
 from ccf_operator.attestation.verifier import Check, Outcome, verify
 from ccf_operator.member.node_checks import check_nodes
-from unit.attestation import generated
-from unit.attestation.generated import MEASUREMENT, NOW
-from unit.attestation.generated_uvm import CA, EKU, USAGE, certificate, chain, did, endorsement, policy
+from support.attestation import generated
+from support.attestation.generated import MEASUREMENT, NOW
+from support.attestation.generated_uvm import CA, EKU, USAGE, certificate, chain, did, endorsement, policy
 
 NODE = "ab" * 32
 EC_KEY = "VCEK"

@@ -17,8 +17,8 @@ from ccf_operator.attestation.report import Product, parse_report
 from ccf_operator.attestation.responses import parse_node_evidence, parse_quotes
 from ccf_operator.attestation.verifier import Check, Outcome, verify
 from ccf_operator.ccf.response_parsing import Unreadable
-from unit.attestation import generated
-from unit.attestation.generated import NOW, authority, pem, vcek
+from support.attestation import generated
+from support.attestation.generated import NOW, authority, pem, vcek
 from unit.attestation.real_reports import PRODUCTS, SHARED, needs_real_reports, real
 
 NODE = "ab" * 32

@@ -20,8 +20,8 @@ from ccf_operator.contract.archive import ArchiveOrder, Site
 from ccf_operator.contract.backup_order import Location
 from ccf_operator.contract.backup_report import Failure
 from ccf_operator.model.txid import TxID
-from unit.ccf.written_service import WrittenService
-from unit.stage.volumes import silent
+from support.ledgers.volumes import silent
+from support.ledgers.written_service import WrittenService
 
 EAST, WEST = Site(uid="uid-east", name="east"), Site(uid="uid-west", name="west")
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 
 from ccf_operator.backup.manifest import Manifest, ServiceIdentity, StoredFile
-from unit.backup.copies import NOON
+from support.backups.copies import NOON
 
 
 def backup(

@@ -16,8 +16,8 @@ from ccf_operator.backup.activity import Activity, run_with_deadline
 from ccf_operator.contract.backup_order import RestoreOrder, dump_order
 from ccf_operator.contract.backup_report import Failure, parse_report
 from ccf_operator.contract.scan_report import parse_report as parse_scan
-from unit.backup.copies import copy, order, store_in
-from unit.stage.volumes import silent, with_snapshots
+from support.backups.copies import copy, order, store_in
+from support.ledgers.volumes import silent, with_snapshots
 
 
 @contextmanager

@@ -22,10 +22,10 @@ from ccf_operator.contract.archive import parse_report
 from ccf_operator.contract.backup_order import Retention
 from ccf_operator.contract.backup_report import Failure
 from ccf_operator.model.txid import TxID
-from unit.backup.archive_logs import close_chunk, failover, order_of, ship
-from unit.backup.copies import chunk, copy, order, store_in, written_on
+from model.bucket_model import Bucket, Connection, Upload
+from support.backups.archive_logs import close_chunk, failover, order_of, ship
+from support.backups.copies import chunk, copy, order, store_in, written_on
 from unit.backup.small_s3 import mounted_keys, serving_small_s3
-from unit.simulation.bucket_model import Bucket, Connection, Upload
 
 HANDOVER = Handover(service="first", tx_id="2.5", root="root", to_site="west")
 

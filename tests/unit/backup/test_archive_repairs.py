@@ -20,9 +20,9 @@ from ccf_operator.backup.store_errors import Archived, StoreFailed
 from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.contract.archive import Result
 from ccf_operator.contract.backup_report import Failure
+from support.backups.copies import chunk, wanted, written_on
+from support.ledgers.volumes import flip_bit, names, silent, with_snapshots
 from unit.backup.archiver_rig import WEST, Rig
-from unit.backup.copies import chunk, wanted, written_on
-from unit.stage.volumes import flip_bit, names, silent, with_snapshots
 
 RECORDS = {"predecessor": 2, "index": 3, "segment": 4, "second newest": 5, "newest": 6}
 

@@ -13,9 +13,9 @@ from ccf_operator.backup.opening import open_store
 from ccf_operator.backup.restoring import restore
 from ccf_operator.backup.store_errors import Archived
 from ccf_operator.contract.backup_order import Retention
-from unit.backup.copies import chunk, copy, order, wanted, written_on
+from support.backups.copies import chunk, copy, order, wanted, written_on
+from support.ledgers.volumes import silent
 from unit.backup.small_s3 import mounted_keys, serving_small_s3
-from unit.stage.volumes import silent
 
 pytestmark = pytest.mark.component
 

@@ -24,11 +24,11 @@ from ccf_operator.contract.backup_report import Failure
 from ccf_operator.model.txid import TxID
 from ccf_operator.runtime.directory_watch import DirectoryWatch
 from simulator.ledger import LedgerDirectory
-from unit.backup import copies
+from support.backups import copies
+from support.backups.copies import chunk, store_in, written_on
+from support.ledgers.volumes import flip_bit, names, with_snapshots
+from support.ledgers.written_service import WrittenService
 from unit.backup.archiver_rig import WEST, Client, Rig
-from unit.backup.copies import chunk, store_in, written_on
-from unit.ccf.written_service import WrittenService
-from unit.stage.volumes import flip_bit, names, with_snapshots
 
 
 @pytest.fixture

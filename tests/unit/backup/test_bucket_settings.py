@@ -9,7 +9,7 @@ from ccf_operator.backup.bucket_settings import KEY_ID, SECRET_KEY, TOKEN, check
 from ccf_operator.backup.opening import open_store
 from ccf_operator.contract.backup_order import AUTHORITIES, Location
 from ccf_operator.inputs.user_text import BadInput
-from saved_forms import certificate_for, der, saved_text, seeded
+from support.cli.saved_forms import certificate_for, der, saved_text, seeded
 
 CA = certificate_for(ec.generate_private_key(ec.SECP256R1()), "ca")
 PLACE = {"prefix": "bank", "bucket": "backups", "endpoint": "https://127.0.0.1:9000"}

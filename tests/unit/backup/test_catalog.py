@@ -14,7 +14,7 @@ from ccf_operator.backup.catalog_messages import choice_required, default_warnin
 from ccf_operator.backup.manifest import ServiceIdentity
 from ccf_operator.contract import backup_report, scan_report
 from ccf_operator.contract.backup_listing import Problem, SkippedObject
-from unit.backup.copies import NOON
+from support.backups.copies import NOON
 from unit.backup.manifests import backup
 
 FIRST, LATER = backup("first", 25), backup("later", 500)

@@ -19,7 +19,7 @@ from ccf_operator.contract.backup_order import AUTHORITIES, PROXY_USERNAME, Loca
 from ccf_operator.contract.backup_report import Failure
 from ccf_operator.inputs.user_keys import private_key_pem
 from ccf_operator.inputs.user_text import BadInput
-from service_account_keys import EMAIL, key_file
+from support.service_account_keys import EMAIL, key_file
 
 ACCOUNT_KEY = "hidden+/" * 10 + "hiddeg=="
 SAS = "sp=rwdl&se=2999-01-01T00%3A00%3A00Z&sig=hidden%2Bhidden%3D"

@@ -24,9 +24,9 @@ from ccf_operator.model.txid import TxID
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.scan import scan_volume
 from ccf_operator.stage.surveying import survey_and_checkpoint
-from unit.backup.copies import NOON, chunk, copy, order, store_in, wanted, written_on
-from unit.ccf.written_service import WrittenService
-from unit.stage.volumes import COMMITTED, fail_on_reading, fingerprints, put_ledger, silent, with_snapshots
+from support.backups.copies import NOON, chunk, copy, order, store_in, wanted, written_on
+from support.ledgers.volumes import COMMITTED, fail_on_reading, fingerprints, put_ledger, silent, with_snapshots
+from support.ledgers.written_service import WrittenService
 
 
 @pytest.fixture

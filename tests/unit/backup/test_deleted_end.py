@@ -11,7 +11,7 @@ from ccf_operator.backup.archive.deleted_end import deleted_numbers, end_of_newe
 from ccf_operator.backup.archive.record_listing import record_path
 from ccf_operator.backup.archive.records import Head
 from ccf_operator.model.txid import TxID
-from unit.backup.copies import NOON
+from support.backups.copies import NOON
 
 
 def head(*services, seqno=1, minute=0):

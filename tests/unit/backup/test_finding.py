@@ -10,8 +10,8 @@ from ccf_operator.backup.__main__ import main
 from ccf_operator.backup.verification import verify_volume
 from ccf_operator.contract.backup_order import Location, VerifyOrder, dump_order
 from ccf_operator.contract.backup_report import BackupReport, parse_report
-from unit.backup.copies import NOON, copy, order, store_in
-from unit.stage.volumes import fingerprints, silent, with_snapshots
+from support.backups.copies import NOON, copy, order, store_in
+from support.ledgers.volumes import fingerprints, silent, with_snapshots
 
 
 @pytest.fixture

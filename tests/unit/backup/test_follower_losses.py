@@ -22,9 +22,9 @@ from ccf_operator.contract.archive import Result
 from ccf_operator.model.txid import TxID
 from ccf_operator.stage.checkpoint_file import read_verified
 from ccf_operator.stage.scan import scan_volume
-from unit.backup.copies import chunk, written_on
-from unit.backup.followed_archive import EAST, WEST, FollowedArchive, entries_of, recover_from_first_chunk, write
-from unit.stage.volumes import fingerprints, flip_bit, names, with_snapshots
+from support.backups.copies import chunk, written_on
+from support.backups.followed_archive import EAST, WEST, FollowedArchive, entries_of, recover_from_first_chunk, write
+from support.ledgers.volumes import fingerprints, flip_bit, names, with_snapshots
 
 END = TxID(2, 19)
 

@@ -25,9 +25,9 @@ from ccf_operator.contract.site_signals import Heartbeat
 from ccf_operator.model.txid import TxID
 from ccf_operator.stage.checkpoint_file import read_verified, write_verified
 from ccf_operator.stage.staging import stage
-from unit.backup.copies import chunk, copy, order, wanted, written_on
-from unit.backup.followed_archive import EAST, WEST, FollowedArchive, entries_of, recover_from_first_chunk, write
-from unit.stage.volumes import fingerprints, flip_bit, names, plan, silent, surveyed_files, with_snapshots
+from support.backups.copies import chunk, copy, order, wanted, written_on
+from support.backups.followed_archive import EAST, WEST, FollowedArchive, entries_of, recover_from_first_chunk, write
+from support.ledgers.volumes import fingerprints, flip_bit, names, plan, silent, surveyed_files, with_snapshots
 
 
 @pytest.fixture

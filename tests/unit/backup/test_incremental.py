@@ -12,9 +12,9 @@ import pytest
 
 from ccf_operator.backup.verification import verify_stored
 from ccf_operator.contract.backup_report import BackupReport, Failure
-from unit.backup.copies import NOON, chunk, copy, order, store_in, written_on
-from unit.ccf.written_service import WrittenService
-from unit.stage.volumes import silent
+from support.backups.copies import NOON, chunk, copy, order, store_in, written_on
+from support.ledgers.volumes import silent
+from support.ledgers.written_service import WrittenService
 
 
 @pytest.fixture

@@ -10,8 +10,8 @@ from ccf_operator.backup.archive.log import DELETION_DELAY, LISTING_LIFETIME
 from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.contract.archive import Result
 from ccf_operator.contract.backup_report import Failure
-from unit.backup.archive_logs import close_chunk, failover, ship
-from unit.simulation.bucket_model import Bucket, Connection
+from model.bucket_model import Bucket, Connection
+from support.backups.archive_logs import close_chunk, failover, ship
 
 
 class Versioned(Connection):

@@ -4,12 +4,12 @@ import json
 
 import pytest
 
-from address_space import run_within_1_gb, sparse_file
 from ccf_operator.backup import object_store
 from ccf_operator.contract.backup_order import Location, VerifyOrder, dump_order
 from ccf_operator.contract.backup_report import parse_report
 from ccf_operator.inputs.limits import BACKUP_MANIFEST, LimitExceeded
-from unit.backup.copies import copy, order, store_in, written_on
+from support.address_space import run_within_1_gb, sparse_file
+from support.backups.copies import copy, order, store_in, written_on
 
 MAIN = "import sys; from ccf_operator.backup.__main__ import main; main(sys.argv[1:])"
 

@@ -23,11 +23,11 @@ from ccf_operator.model.digests import digest
 from ccf_operator.model.stored_formats import NewerFormat
 from ccf_operator.runtime.directory_watch import DirectoryWatch
 from ccf_operator.stage.checkpoint_file import read_verified
-from unit.backup.archive_logs import order_of
+from support.backups.archive_logs import order_of
+from support.backups.copies import NOON, chunk, copy, order, store_in, written_on
+from support.ledgers.volumes import flip_bit
 from unit.backup.archiver_rig import WEST, Client, Rig
-from unit.backup.copies import NOON, chunk, copy, order, store_in, written_on
 from unit.backup.manifests import backup
-from unit.stage.volumes import flip_bit
 
 
 def long_backup(files, name="long"):

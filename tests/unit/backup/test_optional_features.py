@@ -20,7 +20,7 @@ from ccf_operator.backup.store_client import PART
 from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.contract.backup_report import Failure
 from ccf_operator.inputs.user_text import BadInput
-from unit.backup.copies import chunk, copy, order, written_on
+from support.backups.copies import chunk, copy, order, written_on
 from unit.backup.small_s3 import mounted_keys, serving_small_s3
 
 pytestmark = pytest.mark.component

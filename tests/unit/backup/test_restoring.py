@@ -21,8 +21,8 @@ from ccf_operator.contract.scan_report import parse_report as parse_scan
 from ccf_operator.model.txid import TxID
 from ccf_operator.stage.scan import scan_volume
 from ccf_operator.stage.staging import stage
-from unit.backup.copies import NOON, copy, order, store_in, wanted
-from unit.stage.volumes import COMMITTED, fingerprints, names, plan, silent, with_snapshots
+from support.backups.copies import NOON, copy, order, store_in, wanted
+from support.ledgers.volumes import COMMITTED, fingerprints, names, plan, silent, with_snapshots
 
 
 @pytest.fixture

@@ -13,8 +13,8 @@ from ccf_operator.backup.object_store import BackupStore
 from ccf_operator.backup.restoring import NotRestored, read_restored_snapshot, restore
 from ccf_operator.model.txid import TxID
 from ccf_operator.stage.staging import stage
-from unit.backup.copies import NOON, chunk, copy, order, store_in, wanted, written_on
-from unit.stage.volumes import fingerprints, plan, silent, with_snapshots
+from support.backups.copies import NOON, chunk, copy, order, store_in, wanted, written_on
+from support.ledgers.volumes import fingerprints, plan, silent, with_snapshots
 
 
 @pytest.fixture

@@ -10,7 +10,7 @@ from ccf_operator.backup.retention import expired, grace_reference, unreferenced
 from ccf_operator.backup.stored_files import FileListing, StoredObject
 from ccf_operator.contract.backup_order import Retention
 from ccf_operator.model.backup_names import backup_name
-from unit.backup.copies import NOON
+from support.backups.copies import NOON
 from unit.backup.manifests import backup
 
 DAY, CENTURY = timedelta(days=1), timedelta(days=36500)

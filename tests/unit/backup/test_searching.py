@@ -13,9 +13,9 @@ from ccf_operator.backup.store_client import Version
 from ccf_operator.contract.backup_listing import dump_location
 from ccf_operator.contract.backup_order import Location
 from ccf_operator.contract.backup_search import parse_report
-from unit.backup.copies import copy, order, store_in
+from support.backups.copies import copy, order, store_in
+from support.ledgers.volumes import with_snapshots
 from unit.backup.small_s3 import mounted_keys, serving_small_s3
-from unit.stage.volumes import with_snapshots
 
 BANK = Location("prod/bank")
 

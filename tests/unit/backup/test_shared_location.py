@@ -23,9 +23,9 @@ from ccf_operator.contract.backup_listing import Problem
 from ccf_operator.contract.backup_order import Location, Retention, dump_order
 from ccf_operator.contract.backup_report import Failure
 from ccf_operator.model.stored_formats import BACKUP_MANIFEST
-from unit.backup.copies import NOON, chunk, copy, order, store_in, wanted, written_on
-from unit.ccf.written_service import WrittenService
-from unit.stage.volumes import fingerprints, plan_json, silent
+from support.backups.copies import NOON, chunk, copy, order, store_in, wanted, written_on
+from support.ledgers.volumes import fingerprints, plan_json, silent
+from support.ledgers.written_service import WrittenService
 
 CENTURY = timedelta(days=36500)
 ORPHAN = f"files/{'0' * 64}"

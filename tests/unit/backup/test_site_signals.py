@@ -17,8 +17,8 @@ from ccf_operator.contract.archive import Result
 from ccf_operator.contract.backup_order import Location
 from ccf_operator.contract.backup_report import Failure
 from ccf_operator.contract.site_signals import Heartbeat, Standbys
-from unit.backup.archive_logs import order_of, ship
-from unit.simulation.bucket_model import Bucket, Connection
+from model.bucket_model import Bucket, Connection
+from support.backups.archive_logs import order_of, ship
 
 HEARTBEAT = "archive/-heartbeat"
 

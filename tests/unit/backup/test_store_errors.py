@@ -11,7 +11,7 @@ from ccf_operator.backup.store_errors import StoreFailed, request_failed
 from ccf_operator.contract import backup_report, scan_report
 from ccf_operator.contract.backup_order import VerifyOrder, dump_order
 from ccf_operator.contract.backup_report import Failure
-from unit.backup.copies import chunk, order, wanted, written_on
+from support.backups.copies import chunk, order, wanted, written_on
 from unit.backup.small_s3 import mounted_keys, serving_small_s3
 
 

@@ -19,9 +19,9 @@ from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.contract.backup_listing import Problem, log_line
 from ccf_operator.contract.backup_order import Location, Retention
 from ccf_operator.contract.backup_report import Failure
-from unit.backup.copies import copy, order, wanted, written_on
+from support.backups.copies import copy, order, wanted, written_on
+from support.ledgers.volumes import silent
 from unit.backup.small_s3 import mounted_keys, serving_small_s3
-from unit.stage.volumes import silent
 
 DIRECTORIES = ("backups", "files", "expired")
 

@@ -14,8 +14,8 @@ from ccf_operator.backup.manifest import digest_manifest, load
 from ccf_operator.backup.verification import verify_stored, verify_volume
 from ccf_operator.model.txid import TxID
 from contract.sandbox import FIXTURES
-from unit.backup.copies import copy, order, store_in
-from unit.stage.volumes import fingerprints, silent, with_snapshots
+from support.backups.copies import copy, order, store_in
+from support.ledgers.volumes import fingerprints, silent, with_snapshots
 
 MANIFEST = "backups/first.json"
 

@@ -15,7 +15,7 @@ from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.backup.volume import open_volume
 from ccf_operator.contract.backup_order import Location
 from ccf_operator.contract.backup_report import Failure
-from unit.backup.copies import chunk, copy, order, written_on
+from support.backups.copies import chunk, copy, order, written_on
 
 
 @pytest.fixture

@@ -17,9 +17,9 @@ from ccf_operator.ccf.response_parsing import Unreadable
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.inputs.limits import GOVERNANCE_ANSWER, MIB, NODE_ANSWER, PROPOSAL
 from ccf_operator.stage.node_files import AMPLE, FileUnavailable, NodeFiles
-from members import generate_operator_member
-from unit.ccf.recorded_node import from_table, serve
-from unit.cli import phases
+from support.cli import phases
+from support.consortium.members import generate_operator_member
+from support.recorded_node import from_table, serve
 from unit.cli.sessions import cluster_session
 
 pytestmark = pytest.mark.component

@@ -19,7 +19,7 @@ from ccf_operator.ccf.node_client import ask
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.pinned_tls import PeerIdentity
 from ccf_operator.model.identity import BadCertificate
-from unit.ccf.recorded_node import serve
+from support.recorded_node import serve
 
 Handler = Callable[[asyncio.StreamReader, asyncio.StreamWriter], None]
 

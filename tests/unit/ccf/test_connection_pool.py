@@ -13,7 +13,7 @@ from ccf_operator.ccf.connection_pool import ConnectionPool
 from ccf_operator.ccf.node_client import ask
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.model.txid import TxID
-from unit.ccf.recorded_node import Answer, Served, serve
+from support.recorded_node import Answer, Served, serve
 
 LONG_LIFETIME = 3600.0
 

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import ccf_operator
-from pages import ROOT
+from support.docs.pages import ROOT
 
 PACKAGE = Path(ccf_operator.__file__).parent
 PAGE = (ROOT / "docs/development/ccf-dependencies.md").read_text()

@@ -10,7 +10,7 @@ import pytest
 
 from ccf_operator.ccf.http import CONNECTION_FAILURES, NodeConnection
 from ccf_operator.ccf.pinned_tls import PeerIdentity, UnexpectedNodeId
-from unit.ccf.recorded_node import Served, from_table, serve
+from support.recorded_node import Served, from_table, serve
 
 
 def connection_to(served: Served) -> closing[NodeConnection]:

@@ -11,7 +11,7 @@ import pytest
 from ccf_operator.ccf import node_client
 from ccf_operator.ccf.node_client import RemoveRefused, SnapshotRefused, ask, create_snapshot, remove_row
 from ccf_operator.model.txid import TxID
-from unit.ccf.recorded_node import RECORDINGS, Answer, from_table, recorded_answers, serve
+from support.recorded_node import RECORDINGS, Answer, from_table, recorded_answers, serve
 
 STATE = b'{"node_id":"%s","state":"Pending","last_signed_seqno":0,"startup_seqno":0,"stop_notice":false}'
 MOMENTS = sorted(

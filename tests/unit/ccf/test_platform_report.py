@@ -7,7 +7,7 @@ import pytest
 from ccf_operator.api.node_status import NodePlatform
 from ccf_operator.ccf.http import NodeConnection
 from ccf_operator.ccf.node_client import ask
-from unit.ccf.recorded_node import serve
+from support.recorded_node import serve
 
 STATE = b'{"node_id":"%s","state":"%s","last_signed_seqno":0,"startup_seqno":0}'
 

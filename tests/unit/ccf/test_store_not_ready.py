@@ -8,7 +8,7 @@ import pytest
 
 from ccf_operator.api.node_status import Command
 from ccf_operator.ccf.node_client import ask
-from unit.ccf.recorded_node import serve
+from support.recorded_node import serve
 
 
 def error(status, code):

@@ -15,8 +15,8 @@ from ccf_operator.ccf.response_parsing import parse_state, parse_version
 from ccf_operator.ccf.unknown_values import unknown_values
 from ccf_operator.ccf.unusable_answer import LONGEST_CODE, LONGEST_MESSAGE, UnusableAnswer
 from ccf_operator.domain.decide import decide
-from unit.ccf.recorded_node import RECORDINGS, recorded_answers, serve
-from unit.simulation.scenarios import opened
+from model.steps.scenarios import opened
+from support.recorded_node import RECORDINGS, recorded_answers, serve
 
 BUSY = 503, json.dumps({"error": {"code": "TooManyPendingTransactions", "message": "Try\nlater\x1b[2J"}}).encode()
 MOMENTS = sorted(

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from simulator.kv import Store
 from simulator.ledger import MEGABYTE, LedgerDirectory
-from unit.ccf.written_service import WrittenService
+from support.ledgers.written_service import WrittenService
 
 SIGNED = (8, 19, 30, 34)
 

@@ -9,7 +9,7 @@ import yaml
 
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.domain.spec_references import resolve
-from unit.cli.kubectl_stub import stub
+from support.cli.kubectl_stub import stub
 
 INIT = ["init", "bank", "--image", "registry.example/app:1"]
 CREATE = ["create", *INIT[1:], "-n", "prod"]

@@ -8,7 +8,7 @@ from ccf_operator.cli.display.output import Commands
 from ccf_operator.cli.display.terminal import plain
 from ccf_operator.cli.views.advice import advise
 from ccf_operator.cli.views.screen import screen
-from unit.cli.phases import ObservedNetwork
+from support.cli.phases import ObservedNetwork
 
 
 def shown(observed: ObservedNetwork, width: int = 80, *flags: str) -> str:

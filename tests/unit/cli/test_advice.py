@@ -11,9 +11,9 @@ from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.views.advice import out_of_service_commands
 from ccf_operator.domain.presentation.member_instructions import how_to_open, how_to_submit_shares
 from ccf_operator.model.command_lines import NetworkCommands
-from unit.cli import phases
+from support.cli import phases
+from support.cli.phases import observe
 from unit.cli.documented import parse
-from unit.cli.phases import observe
 from unit.cli.screens import advised_commands
 
 OPENING = ProposalStatus(

@@ -12,9 +12,9 @@ from ccf_operator.cli.commands import recovery
 from ccf_operator.cli.errors import MEANINGS, Exit
 from ccf_operator.model.identity import key_fingerprint
 from hack import cli_reference
-from members import generate_member
-from unit.cli import phases
-from unit.cli.kubectl_stub import Stub, stub
+from support.cli import phases
+from support.cli.kubectl_stub import Stub, stub
+from support.consortium.members import generate_member
 
 DOCS = Path(__file__).resolve().parents[3] / "docs"
 

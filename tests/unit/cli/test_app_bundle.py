@@ -15,7 +15,7 @@ from ccf_operator.cli.errors import Exit
 from ccf_operator.cli.governance import proposal_messages
 from ccf_operator.cli.governance.proposal_file import check_prepared, read_proposal
 from ccf_operator.constitution import engine
-from members import generate_member
+from support.consortium.members import generate_member
 
 METADATA = {"endpoints": {"/": {"get": {"js_module": "app.js"}}}}
 SOURCE = "export function get() {}\n"

@@ -7,7 +7,7 @@ from ccf_operator.api.attempt_status import AttemptResult, AttemptStep, AttemptS
 from ccf_operator.cli.display.terminal import plain
 from ccf_operator.cli.views.attempt_timeline import AttemptTimeline, attempt_timeline, document, render_bars, render_svg
 from ccf_operator.domain.presentation.attempt_parts import TITLES
-from unit.cli import phases
+from support.cli import phases
 
 START = datetime(2026, 1, 1, tzinfo=UTC)
 

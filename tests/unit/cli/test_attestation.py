@@ -22,11 +22,11 @@ from ccf_operator.cli.connections import cluster_access
 from ccf_operator.cli.errors import Exit
 from ccf_operator.cli.governance import confirmation, member_actions
 from ccf_operator.model.identity import key_fingerprint
-from members import generate_operator_member
 from simulator import identity, tls
-from unit.attestation import generated, generated_uvm
-from unit.cli import phases
-from unit.cli.kubectl_stub import stub
+from support.attestation import generated, generated_uvm
+from support.cli import phases
+from support.cli.kubectl_stub import stub
+from support.consortium.members import generate_operator_member
 
 pytestmark = pytest.mark.component
 

@@ -13,8 +13,8 @@ from ccf_operator.cli.display.cluster_flags import selecting, with_flags
 from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.preflight.checklist import Checklist, Section
 from ccf_operator.cli.preflight.findings import Finding, Result
-from unit.cli.kubectl_stub import stub
-from unit.cli.phases import awaiting_approval, observe
+from support.cli.kubectl_stub import stub
+from support.cli.phases import awaiting_approval, observe
 
 FLAGS = ["--context", "a b", "--namespace", "prod"]
 CONTEXT = "--context 'a b'"

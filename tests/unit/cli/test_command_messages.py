@@ -8,7 +8,7 @@ from ccf_operator.ccf.governance import messages
 from ccf_operator.cli.cluster import decisions
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.signing import outcome
-from unit.cli.phases import observe, running
+from support.cli.phases import observe, running
 
 MEMBER, PROPOSAL, NOW = "m" * 64, "ab" * 32, 1_800_000_000
 BALLOT = messages.ballot(MEMBER, PROPOSAL, messages.YES, NOW)

@@ -6,7 +6,7 @@ import pytest
 
 from ccf_operator.cli.app import COMPLETE_VARIABLE, run
 from ccf_operator.cli.completion import answer, suggestions
-from unit.cli.kubectl_stub import stub
+from support.cli.kubectl_stub import stub
 
 
 @pytest.fixture(autouse=True)

@@ -11,7 +11,7 @@ from ccf_operator.cli.preflight.placement import judge_placement
 from ccf_operator.member.responses import parse_join_policy
 from ccf_operator.model.labels import ZONE
 from ccf_operator.render.pod import pod
-from tests.unit.render.orders import confidential, order_of
+from tests.support.specs.orders import confidential, order_of
 
 
 def order(annotations, **changes):

@@ -12,9 +12,9 @@ from ccf_operator.cli.app import run
 from ccf_operator.cli.constitution.sample_service import SampleService, make_sample
 from ccf_operator.cli.constitution.trial import Finding, Verdict, try_constitution
 from ccf_operator.cli.errors import Exit
-from pages import ROOT, blocks
-from unit.cli import phases
-from unit.cli.kubectl_stub import Stub, stub
+from support.cli import phases
+from support.cli.kubectl_stub import Stub, stub
+from support.docs.pages import ROOT, blocks
 
 pytestmark = pytest.mark.component
 

@@ -10,8 +10,8 @@ import pytest
 
 from ccf_operator.cli.display.cluster_flags import selecting, with_flags
 from ccf_operator.cli.views.recovery_plan import plan
+from support.cli.phases import WORLDS, observe
 from unit.cli.documented import parse
-from unit.cli.phases import WORLDS, observe
 from unit.cli.screens import advised_commands
 
 ROOT = Path(__file__).resolve().parents[3]

@@ -12,9 +12,9 @@ from ccf_operator.cli.drill.copy_checks import judge_age, judge_service
 from ccf_operator.cli.drill.original import Original, read_original
 from ccf_operator.cli.errors import Failure
 from ccf_operator.model.identity import key_fingerprint
+from support.cli.kubectl_stub import stub
 from unit.ccf.ledger.cose_receipt import SERVICE
 from unit.cli.drill_cluster import BUCKET, related
-from unit.cli.kubectl_stub import stub
 
 NOW = datetime(2026, 1, 10, 15, tzinfo=UTC)
 LOCATION = BUCKET | {"prefix": "prod/bank"}

@@ -27,8 +27,8 @@ from ccf_operator.cli.preflight.quota import Demand
 from ccf_operator.member.records import Identity
 from ccf_operator.model.identity import key_fingerprint
 from ccf_operator.model.txid import TxID
+from support.ledgers.written_service import certificate
 from unit.ccf.ledger.cose_receipt import SERVICE, receipt
-from unit.ccf.written_service import certificate
 
 NOW = datetime(2026, 1, 2, tzinfo=UTC)
 PROVEN = TxID(2, 174)

@@ -14,9 +14,9 @@ from ccf_operator.cli.cluster.rollout import abort_patch
 from ccf_operator.cli.commands.rollout import commit_advice
 from ccf_operator.cli.views.advice import advise
 from ccf_operator.model.command_lines import NetworkCommands
-from unit.cli.kubectl_stub import stub
-from unit.cli.phases import awaiting_approval, network_object, observe
-from unit.domain.given import at
+from support.cli.kubectl_stub import stub
+from support.cli.phases import awaiting_approval, network_object, observe
+from support.domain.given import at
 
 FIELDS = {"f:spec": {"f:image": {}, "f:nodes": {}, "f:env": {'k:{"name":"A"}': {}}}}
 FLUX = {"managedFields": [{"manager": "kustomize-controller", "operation": "Apply", "fieldsV1": FIELDS}]}

@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
-import voting_rules
 from ccf_operator.cli.app import run
 from ccf_operator.cli.arguments.key_files import ensure_encryption_key, ensure_signing_key, key_directory
 from ccf_operator.cli.errors import Exit
 from ccf_operator.cli.governance.proposal_file import read_proposal
-from released_checkouts import unpack
+from support.consortium import voting_rules
+from support.releases.released_checkouts import unpack
 from unit.cli.new_networks import CREATE, INIT, admit_dry_runs, files, written_network
 from unit.cli.new_networks import kubectl as kubectl
 

@@ -11,10 +11,10 @@ from pathlib import Path
 import pytest
 import yaml
 
-import voting_rules
 from ccf_operator.cli.app import run
 from ccf_operator.cli.errors import Exit
-from released_checkouts import unpack
+from support.consortium import voting_rules
+from support.releases.released_checkouts import unpack
 from unit.cli.new_networks import CREATE, INIT, admit_dry_runs, files, written_network
 from unit.cli.new_networks import kubectl as kubectl
 

@@ -14,8 +14,8 @@ from ccf_operator.cli.app import run
 from ccf_operator.cli.arguments.key_files import config_directory, ensure_signing_key, key_directory
 from ccf_operator.cli.errors import Exit
 from ccf_operator.cli.governance import removals
-from unit.cli.kubectl_stub import stub
-from unit.releases.released import FIXTURES
+from support.cli.kubectl_stub import stub
+from support.releases.released import FIXTURES
 
 pytestmark = pytest.mark.component
 

@@ -16,9 +16,9 @@ from ccf_operator.member.agent_state import Stage, State, Successor
 from ccf_operator.member.findings import CheckName
 from ccf_operator.member.records import Witnessed
 from ccf_operator.model.txid import TxID
-from members import generate_operator_member
+from support.consortium import views
+from support.consortium.members import generate_operator_member
 from unit.cli.sessions import cluster_session
-from unit.member import views
 
 pytestmark = pytest.mark.component
 

@@ -9,7 +9,7 @@ import pytest
 from ccf_operator.cli.app import run
 from ccf_operator.cli.errors import Exit
 from ccf_operator.model.command_lines import shell_words
-from unit.cli.kubectl_stub import stub
+from support.cli.kubectl_stub import stub
 
 pytestmark = pytest.mark.component
 

@@ -7,8 +7,8 @@ import pytest
 
 from ccf_operator.cli.app import run
 from ccf_operator.cli.errors import Exit
-from members import generate_member
-from unit.cli.kubectl_stub import stub
+from support.cli.kubectl_stub import stub
+from support.consortium.members import generate_member
 
 INIT = ["init", "bank", "--image", "registry.example/app:1"]
 

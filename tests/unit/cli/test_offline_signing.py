@@ -16,7 +16,7 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.identity import parse_certificate
 from ccf_operator.cli.governance.offline_signing import UnsignedMessage, load, read_signature
 from ccf_operator.cli.governance.signing import Then
-from members import GeneratedMember, generate_operator_member
+from support.consortium.members import GeneratedMember, generate_operator_member
 
 ALICE = generate_operator_member("alice")
 CERTIFICATE = parse_certificate(ALICE.certificate_pem, "alice")

@@ -8,7 +8,7 @@ from rich.console import Console
 from ccf_operator.api.restore_status import BackupSearch
 from ccf_operator.cli.governance.confirmation import show_service, show_service_summary
 from ccf_operator.cli.sessions.service import check, expected_service, require_members_requested
-from unit.cli import phases
+from support.cli import phases
 from unit.cli.sessions import cluster_session
 
 

@@ -11,7 +11,7 @@ from ccf_operator.cli.display.terminal import plain
 from ccf_operator.cli.views.screen import screen
 from ccf_operator.domain.steps.scaling import scale_and_replace_nodes
 from ccf_operator.domain.steps.summary import update_conditions
-from unit.domain.given import UID, at, view
+from support.domain.given import UID, at, view
 from unit.domain.placement.placed_network import placed
 
 

@@ -12,8 +12,8 @@ from ccf_operator.cli.app import run
 from ccf_operator.cli.errors import Exit
 from ccf_operator.cli.preflight.policy_template import policy_input
 from ccf_operator.render.pod import pod
-from unit.cli.kubectl_stub import stub
-from unit.render.orders import confidential, order_of
+from support.cli.kubectl_stub import stub
+from support.specs.orders import confidential, order_of
 
 IMAGE = f"registry.example/app@sha256:{'a' * 64}"
 PLAIN = {"image": IMAGE, "ccfVersion": "7.0.24"}

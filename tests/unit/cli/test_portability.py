@@ -25,7 +25,7 @@ from ccf_operator.cli.preflight.members import judge_votes
 from ccf_operator.constitution import engine
 from ccf_operator.constitution.opening import Consortium
 from ccf_operator.model.command_lines import shell_words
-from voting_rules import MAJORITY
+from support.consortium.voting_rules import MAJORITY
 
 INIT = ["init", "bank", "--image", "registry.example/app:1", "--member", "alice"]
 WITHOUT_MODULES = """

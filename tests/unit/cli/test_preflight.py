@@ -31,7 +31,7 @@ from ccf_operator.cli.preflight.sample_objects import archive_samples, fit, netw
 from ccf_operator.model import labels
 from ccf_operator.model.command_lines import NetworkCommands
 from ccf_operator.render import backup_pods, helper_pods
-from unit.cli.kubectl_stub import stub
+from support.cli.kubectl_stub import stub
 
 PASS, WARNING, FAILURE, SKIPPED = Result
 NOW = datetime(2026, 5, 1, tzinfo=UTC)

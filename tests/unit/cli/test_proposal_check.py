@@ -7,7 +7,7 @@ from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.cli.governance.proposal_check import opening_problem, proposal_problem
 from ccf_operator.cli.sessions.service import Expected
 from ccf_operator.model.identity import key_fingerprint
-from members import generate_operator_member
+from support.consortium.members import generate_operator_member
 
 A, B, C = (generate_operator_member(name).certificate_pem for name in "abc")
 

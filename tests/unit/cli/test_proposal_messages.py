@@ -30,11 +30,11 @@ from ccf_operator.cli.views.governance_view import (
     proposal_section,
 )
 from ccf_operator.model.identity import key_fingerprint
-from members import generate_operator_member
-from unit.cli import phases
-from unit.cli.phases import observe
+from support.cli import phases
+from support.cli.phases import observe
+from support.consortium.members import generate_operator_member
+from support.domain import given
 from unit.cli.sessions import cluster_session
-from unit.domain import given
 
 pytestmark = pytest.mark.component
 

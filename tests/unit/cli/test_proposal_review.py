@@ -18,8 +18,8 @@ from ccf_operator.cli.governance.proposal_file import check_prepared, checked_ac
 from ccf_operator.cli.governance.proposal_messages import is_vote_against
 from ccf_operator.cli.governance.proposal_review import review_proposal
 from ccf_operator.cli.governance.signing import SigningRequest
-from members import generate_operator_member
-from saved_forms import seeded
+from support.cli.saved_forms import seeded
+from support.consortium.members import generate_operator_member
 
 pytestmark = pytest.mark.component
 

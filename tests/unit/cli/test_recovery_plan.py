@@ -22,15 +22,15 @@ from ccf_operator.domain.observation import DecisionView
 from ccf_operator.model import labels
 from ccf_operator.model.command_lines import NetworkCommands
 from ccf_operator.model.txid import TxID
-from unit.cli import phases
-from unit.cli.phases import WORLDS, ObservedNetwork, observe
-from unit.domain.given import UID, at, survey
-from unit.domain.recovery.both_services import (
+from model.world import World
+from support.cli import phases
+from support.cli.phases import WORLDS, ObservedNetwork, observe
+from support.domain.both_services import (
     two_services_observation,
     two_services_status,
     world_with_both_services_lost,
 )
-from unit.domain.world import World
+from support.domain.given import UID, at, survey
 
 
 def commands(result: RecoveryPlan) -> list[str]:

@@ -8,9 +8,9 @@ import pytest
 from ccf_operator.cli.app import run
 from ccf_operator.cli.display.redaction import redact
 from ccf_operator.inputs import security_policy
-from members import generate_member
-from unit.cli import phases
-from unit.cli.kubectl_stub import stub
+from support.cli import phases
+from support.cli.kubectl_stub import stub
+from support.consortium.members import generate_member
 
 
 def test_only_private_keys_and_tokens_are_removed() -> None:

@@ -17,11 +17,11 @@ from ccf_operator.cli.governance.confirmation import show_service
 from ccf_operator.cli.sessions.service import expected_service
 from ccf_operator.domain.effects import PublishEvent
 from ccf_operator.model.labels import VOLUME_ANNOTATION
-from unit.cli import phases
-from unit.cli.kubectl_stub import stub
+from model.world import World
+from support.cli import phases
+from support.cli.kubectl_stub import stub
 from unit.cli.screens import shown
 from unit.cli.sessions import cluster_session
-from unit.domain.world import World
 
 BACKUP = {"name": "tuesday", "createdAt": "2026-03-03T02:00:07.000Z", "txID": "2.4040", "warning": "Drill?"}
 

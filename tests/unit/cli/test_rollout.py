@@ -13,8 +13,8 @@ from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.cluster.rollout import abort_patch, describe, replace_patch, resume_patch
 from ccf_operator.cli.errors import Failure
 from ccf_operator.domain.spec_digests import revision_settings
-from unit.cli.phases import observe, running
-from unit.domain.given import at, spec
+from support.cli.phases import observe, running
+from support.domain.given import at, spec
 
 OLD, NEW = Revision(image="ccf:7", command=["/bin/ccf"]), Revision(image="ccf:8", command=["/bin/ccf"])
 

@@ -13,7 +13,7 @@ from ccf_operator.cli.arguments.key_files import config_directory, ensure_encryp
 from ccf_operator.cli.arguments.options import DecryptedShare, EncryptionKey, SigningOptions, on_service
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.errors import Exit, Failure
-from unit.cli.kubectl_stub import stub
+from support.cli.kubectl_stub import stub
 
 pytestmark = pytest.mark.component
 

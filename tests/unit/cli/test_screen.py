@@ -18,8 +18,8 @@ from ccf_operator.cli.views.advice import MEMBERS, ON_CALL
 from ccf_operator.cli.views.screen import screen
 from ccf_operator.domain.nodes.ownership import describe_foreign_nodes
 from ccf_operator.model.txid import TxID
-from unit.cli import phases
-from unit.cli.phases import WORLDS, ObservedNetwork, observe
+from support.cli import phases
+from support.cli.phases import WORLDS, ObservedNetwork, observe
 from unit.cli.screens import shown
 
 

@@ -12,8 +12,8 @@ from ccf_operator.cli.preflight.findings import Result
 from ccf_operator.cli.preflight.sample_objects import network_ref, samples
 from ccf_operator.domain.spec_digests import revision_digest, revision_settings, with_policy
 from ccf_operator.inputs.security_policy import ANNOTATION
-from unit.cli.phases import observe, running
-from unit.domain.given import at, spec
+from support.cli.phases import observe, running
+from support.domain.given import at, spec
 
 CONFIDENTIAL = {"platform": "AKSVirtualNodes", "securityPolicy": {"configMapKeyRef": {"name": "policy", "key": "p"}}}
 OLD, NEW = "a" * 64, "b" * 64

@@ -10,9 +10,9 @@ from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.cli.connections.cluster_access import choose_node
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.sessions.service import Check, ServiceFinding, check, expected_service
-from unit.cli import phases
-from unit.cli.phases import ObservedNetwork, observe
-from unit.domain.world import World, digest
+from model.world import World, digest
+from support.cli import phases
+from support.cli.phases import ObservedNetwork, observe
 
 
 def winner_of(observed: ObservedNetwork) -> str:

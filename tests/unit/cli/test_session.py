@@ -8,9 +8,9 @@ from ccf_operator.ccf.governance.messages import Message
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.sessions.service import Expected
 from ccf_operator.model.identity import key_fingerprint
-from members import generate_operator_member
-from unit.cli import phases
-from unit.cli.phases import observe
+from support.cli import phases
+from support.cli.phases import observe
+from support.consortium.members import generate_operator_member
 from unit.cli.sessions import cluster_session
 
 SERVICE = generate_operator_member("service").certificate_pem

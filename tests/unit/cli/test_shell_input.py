@@ -14,7 +14,7 @@ from ccf_operator.cli.app import run
 from ccf_operator.cli.arguments.options import on_cluster
 from ccf_operator.cli.arguments.user_files import read_bytes
 from ccf_operator.cli.errors import Exit, Failure
-from unit.cli.kubectl_stub import stub
+from support.cli.kubectl_stub import stub
 
 
 @pytest.fixture(autouse=True)

@@ -21,8 +21,8 @@ from ccf_operator.cli.preflight.findings import Refused
 from ccf_operator.cli.sessions.service import expected_service
 from ccf_operator.contract.archive import Task
 from ccf_operator.domain.observation import DecisionView
-from unit.cli.phases import network_object
-from unit.simulation.site_history import Site, active_site
+from model.site_history import Site, active_site
+from support.cli.phases import network_object
 
 FAILOVER, SWITCHOVER = ["failover", "bank", "--fenced-site"], ["switchover", "bank", "--to-site"]
 

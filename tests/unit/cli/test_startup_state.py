@@ -5,9 +5,9 @@ from __future__ import annotations
 from ccf_operator.api.attempt_status import CandidateStage
 from ccf_operator.cli.commands.status import Observation, document
 from ccf_operator.cli.views.attempt_view import describe_progress
-from unit.cli import phases
+from support.cli import phases
+from support.domain.given import at, candidate
 from unit.cli.screens import shown
-from unit.domain.given import at, candidate
 
 
 def test_a_waiting_joiner_is_pending():

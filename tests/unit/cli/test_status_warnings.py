@@ -7,7 +7,7 @@ import pytest
 from ccf_operator.api.status import Condition
 from ccf_operator.cli.display.terminal import plain
 from ccf_operator.cli.views.screen import screen
-from unit.cli.phases import WORLDS, observe
+from support.cli.phases import WORLDS, observe
 
 
 @pytest.mark.parametrize("status", ["True", "False", "Unknown"])

@@ -13,11 +13,11 @@ from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed
 from ccf_operator.cli.errors import Exit
 from ccf_operator.domain.nodes.signs_of_life import describe_signs_of_life
 from ccf_operator.domain.observation import DecisionView
-from pages import commands
-from unit.cli.phases import network_object
-from unit.simulation.returned_majority import seen_running
-from unit.simulation.scenarios import is_awaiting_members, kill, opened, reconcile_until
-from unit.simulation.signs_of_life import seen_alive, stop
+from model.signs_of_life import seen_alive, stop
+from model.steps.returned_majority import seen_running
+from model.steps.scenarios import is_awaiting_members, kill, opened, reconcile_until
+from support.cli.phases import network_object
+from support.docs.pages import commands
 
 ABORT = ["recovery", "abort", "bank", "-n", "default", "--yes"]
 

@@ -24,9 +24,9 @@ from ccf_operator.cli.sessions.service import require_members_requested
 from ccf_operator.cli.views import recovery_plan
 from ccf_operator.cli.views.screen import screen
 from ccf_operator.domain.spec_digests import revision_settings
-from unit.api.examples import enums, full, full_network_status, objects, value_at, with_value
-from unit.cli import phases
-from unit.domain import given
+from support.cli import phases
+from support.domain import given
+from support.specs.examples import enums, full, full_network_status, objects, value_at, with_value
 
 NEW = "AddedLater"
 FULL = full_network_status()

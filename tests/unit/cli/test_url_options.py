@@ -11,7 +11,7 @@ from ccf_operator.ccf.governance import gov_api
 from ccf_operator.cli.app import run
 from ccf_operator.cli.connections.url_access import named_node_changes
 from ccf_operator.cli.errors import Exit, Failure
-from members import generate_operator_member
+from support.consortium.members import generate_operator_member
 from unit.cli.documented import COMMANDS
 
 pytestmark = pytest.mark.component

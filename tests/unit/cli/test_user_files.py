@@ -36,9 +36,9 @@ from ccf_operator.cli.governance.signing import Then
 from ccf_operator.cli.sessions.knowledge import load_service_certificate
 from ccf_operator.cli.sessions.service import expected_service
 from ccf_operator.inputs import limits
-from saved_forms import certificate_for, private_pem, saved_pem, saved_text, seeded
-from unit.cli import phases
-from unit.cli.kubectl_stub import stub
+from support.cli import phases
+from support.cli.kubectl_stub import stub
+from support.cli.saved_forms import certificate_for, private_pem, saved_pem, saved_text, seeded
 
 KEY = ec.generate_private_key(ec.SECP384R1())
 CERTIFICATE, PRIVATE = certificate_for(KEY), private_pem(KEY)

@@ -15,8 +15,8 @@ from ccf_operator.cli.commands.new_network import has_started
 from ccf_operator.cli.commands.reopen import can_continue
 from ccf_operator.cli.display.terminal import console
 from ccf_operator.cli.errors import Failure
-from unit.cli import phases
-from unit.cli.kubectl_stub import stub
+from support.cli import phases
+from support.cli.kubectl_stub import stub
 
 
 def status_of(world):

@@ -15,9 +15,9 @@ from ccf_operator.cli.preflight.members import judge_initial_votes
 from ccf_operator.constitution import sandbox
 from ccf_operator.constitution.opening import POSSIBLE, Consortium, Member, Outcome
 from ccf_operator.constitution.opening_votes import evaluate
-from members import generate_member, generate_operator_member
-from pages import ROOT
-from voting_rules import MAJORITY, constitution
+from support.consortium.members import generate_member, generate_operator_member
+from support.consortium.voting_rules import MAJORITY, constitution
+from support.docs.pages import ROOT
 
 pytestmark = pytest.mark.component
 

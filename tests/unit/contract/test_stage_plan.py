@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.contract.stage_plan import BadPlan, dump_plan, parse_plan
-from unit.stage.volumes import UID, plan_json
+from support.ledgers.volumes import UID, plan_json
 
 
 def test_plan_is_parsed_for_each_command() -> None:

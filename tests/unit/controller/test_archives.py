@@ -15,9 +15,9 @@ from ccf_operator.kube.gateway import Gateway
 from ccf_operator.kube.watch_cache import CachedReads, WatchCache
 from ccf_operator.model import labels
 from ccf_operator.model.names import NetworkRef
+from support.domain.given import UID, at, spec, status
+from support.domain.given_archive import ARCHIVE, task_pod
 from unit.controller.api_server import ApiServer
-from unit.domain.archive.given_archive import ARCHIVE, task_pod
-from unit.domain.given import UID, at, spec, status
 
 ARCHIVES = f"/apis/{labels.API_VERSION}/namespaces/default/{labels.ARCHIVE_PLURAL}"
 

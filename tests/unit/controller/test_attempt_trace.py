@@ -15,7 +15,7 @@ from ccf_operator.controller.networks.reconcile import trace_attempt
 from ccf_operator.domain.presentation.attempt_parts import TITLES
 from ccf_operator.runtime import logs, tracing
 from ccf_operator.runtime.cancellation import cancel_and_wait
-from collector import Collector, collecting
+from support.collector import Collector, collecting
 from unit.controller.built_loops import Built
 
 START = datetime(2026, 1, 1, tzinfo=UTC)

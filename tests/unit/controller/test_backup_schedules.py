@@ -14,8 +14,8 @@ from ccf_operator.domain.backups.schedule_metrics import DEADLINE, FAILING, SCHE
 from ccf_operator.kube.errors import Forbidden, Unavailable
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.model import labels
+from support.domain.backups.given_schedule import COPY, NOON, backup, failed, hour, name_at
 from unit.controller.api_server import ApiServer
-from unit.domain.backups.given_schedule import COPY, NOON, backup, failed, hour, name_at
 
 OBJECTS = f"/apis/{labels.API_VERSION}/namespaces/default"
 SCHEDULE = f"{OBJECTS}/{labels.SCHEDULE_PLURAL}/hourly"

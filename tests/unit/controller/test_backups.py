@@ -14,8 +14,8 @@ from ccf_operator.controller.metrics import Metrics
 from ccf_operator.domain.presentation.measurements import Sample
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.model import labels
+from support.domain.given import START
 from unit.controller.api_server import ApiServer
-from unit.domain.given import START
 
 NAMESPACE = "/namespaces/default"
 BACKUP = f"/apis/{labels.API_VERSION}{NAMESPACE}/{labels.BACKUP_PLURAL}/first"

@@ -13,9 +13,9 @@ from ccf_operator.controller.network_object import to_wire
 from ccf_operator.kube.errors import Conflict
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.model import labels
+from support.domain.given import START, spec
 from unit.controller.api_server import Answer, ApiServer
 from unit.domain.backups.given import network
-from unit.domain.given import START, spec
 
 OBJECTS = f"/apis/{labels.API_VERSION}/namespaces/default"
 BACKUP, SCHEDULE = f"{OBJECTS}/{labels.BACKUP_PLURAL}/first", f"{OBJECTS}/{labels.SCHEDULE_PLURAL}/first"

@@ -6,7 +6,7 @@ from typing import Any
 from ccf_operator.controller.observe.event_reader import FIRST, LONGEST, EventReader, stuck
 from ccf_operator.domain.observation import ContainerView
 from ccf_operator.kube.errors import Forbidden
-from unit.domain import given
+from support.domain import given
 
 
 class Events:

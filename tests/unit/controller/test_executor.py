@@ -37,8 +37,8 @@ from ccf_operator.model import labels
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.claim import claim
 from ccf_operator.render.node_spec import Platform
+from support.domain.given import context, observation, spec, status, volume
 from unit.controller.api_server import Answer, ApiServer
-from unit.domain.given import context, observation, spec, status, volume
 
 EVENT, LABEL, APPLY = (
     PublishEvent("Lost", "it is lost", datetime(2026, 1, 1, tzinfo=UTC)),

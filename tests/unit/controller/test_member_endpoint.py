@@ -15,8 +15,8 @@ from ccf_operator.domain.effects import ApplyGovernanceService, ApplyPrimaryServ
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.model import labels
 from ccf_operator.render.node_spec import Platform
+from support.domain import given
 from unit.controller.api_server import Answer, ApiServer
-from unit.domain import given
 
 
 class CheckingServer(ApiServer):

@@ -16,7 +16,7 @@ from ccf_operator.domain.governance.members import names_of
 from ccf_operator.domain.observation import MemberFiles, SpecReferences
 from ccf_operator.domain.spec_digests import first_node_digest
 from ccf_operator.domain.spec_references import config_map_data, resolve
-from saved_forms import certificate_for, der, private_pem, saved_pem, saved_text, seeded
+from support.cli.saved_forms import certificate_for, der, private_pem, saved_pem, saved_text, seeded
 
 KEY, RSA = ec.generate_private_key(ec.SECP384R1()), rsa.generate_private_key(65537, 2048)
 CERTIFICATE, PRIVATE = certificate_for(KEY), private_pem(KEY)

@@ -17,8 +17,8 @@ from ccf_operator.ccf.response_parsing import parse_consensus
 from ccf_operator.controller.networks.node_monitor import NodeMonitor
 from ccf_operator.domain.steady_state import SteadyNetwork, SteadyNode, opinion
 from ccf_operator.model.txid import TxID
-from unit.ccf.recorded_node import Answer, Served, serve
-from unit.domain.given import OLD, at
+from support.domain.given import OLD, at
+from support.recorded_node import Answer, Served, serve
 
 SESSION_LOST = 500, b'{"error":{"code":"SessionConsistencyLost"}}'
 

@@ -6,7 +6,7 @@ from ccf_operator.api.node_status import Command
 from ccf_operator.controller.pod_creation import create_node_pod
 from ccf_operator.kube.errors import Forbidden
 from ccf_operator.render.pod import pod
-from unit.render.orders import order_of
+from support.specs.orders import order_of
 
 ORDER = order_of(Command.JOIN, storage={"durability": "Periodic"})
 

@@ -20,8 +20,8 @@ from ccf_operator.render.node_objects import node_objects
 from ccf_operator.render.node_spec import Platform, order
 from ccf_operator.render.service_identity import identity_config_map
 from ccf_operator.render.services import client_service
+from support.domain.given import at, context, inputs, spec, status, volume
 from unit.controller.api_server import ApiServer
-from unit.domain.given import at, context, inputs, spec, status, volume
 
 
 async def test_config_maps_are_listed_as_metadata_and_the_identity_is_read_only_when_changed() -> None:

@@ -23,7 +23,7 @@ from ccf_operator.controller.operator_member import NotSigned, OperatorMember, R
 from ccf_operator.domain.effects import AcknowledgeState
 from ccf_operator.kube.errors import Conflict, Forbidden, KubeError, Unavailable
 from ccf_operator.kube.gateway import Raw
-from members import generate_operator_member
+from support.consortium.members import generate_operator_member
 
 MEMBER = generate_operator_member("operator")
 

@@ -7,7 +7,7 @@ from ccf_operator.controller.observe.pod_times import PodTimes
 from ccf_operator.domain.helper_pods.policy import SHARED_ROLES, Kind
 from ccf_operator.domain.observation import ContainerView, Terminated
 from ccf_operator.model import labels
-from unit.domain.given import at, pod
+from support.domain.given import at, pod
 
 
 def helper(kind, message=""):

@@ -6,7 +6,7 @@ from ccf_operator.controller.observe.probe_reader import AGAIN, WHILE_RUNNING, P
 from ccf_operator.domain.observation import ContainerView, PodView, ProbeOutput
 from ccf_operator.kube.errors import Forbidden
 from ccf_operator.model import labels
-from unit.domain.given import UID, ended_container, pod
+from support.domain.given import UID, ended_container, pod
 
 
 class ReaderHarness:

@@ -4,7 +4,7 @@ from datetime import datetime, timedelta
 
 from ccf_operator.controller.observe.reachability import REMEMBERED, Reachability
 from ccf_operator.domain.observation import OperatorView
-from unit.domain.given import at
+from support.domain.given import at
 
 
 class Clock:

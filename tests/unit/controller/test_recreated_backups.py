@@ -16,9 +16,9 @@ from ccf_operator.controller.network_object import to_wire
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.model import labels
 from ccf_operator.render.backup_pods import scheduled_backup
+from support.domain.given import START, spec
 from unit.controller.api_server import ApiServer
 from unit.domain.backups.given import network
-from unit.domain.given import START, spec
 
 OBJECTS = f"/apis/{labels.API_VERSION}/namespaces/default"
 SPEC = {"network": "bank", "destination": {"persistentVolumeClaim": {"claimName": "kept"}}}

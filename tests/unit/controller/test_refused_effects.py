@@ -22,7 +22,7 @@ from ccf_operator.domain.effects import (
 from ccf_operator.domain.observation import Observation
 from ccf_operator.kube.errors import Conflict, Forbidden, KubeError
 from ccf_operator.render.node_spec import NotRenderable
-from unit.domain import given
+from support.domain import given
 
 CREATE, LABEL = CreateNode("a"), LabelPod("a", "uid-a", (("traffic", "true"),))
 FORBIDDEN = Forbidden("no", status=403)

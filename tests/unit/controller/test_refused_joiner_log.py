@@ -15,8 +15,8 @@ from ccf_operator.kube.gateway import Gateway
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.node_spec import Platform, order
 from ccf_operator.render.pod import pod
+from support.domain.given import at, context, inputs, spec, status, volume
 from unit.controller.api_server import ApiServer
-from unit.domain.given import at, context, inputs, spec, status, volume
 
 SNP = {"snpEndorsementsFile": "/endorsements"}
 

@@ -7,7 +7,7 @@ import pytest
 from ccf_operator.controller.execute.effect_checks import Newer, identity_not_newer
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.service_identity import identity_config_map
-from unit.domain.given import status
+from support.domain.given import status
 
 
 @pytest.mark.parametrize(("owner", "outcome"), [("restored", nullcontext()), ("own", pytest.raises(Newer))])

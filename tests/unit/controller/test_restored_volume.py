@@ -19,9 +19,9 @@ from ccf_operator.kube.gateway import Gateway
 from ccf_operator.model import labels
 from ccf_operator.model.txid import TxID
 from ccf_operator.render.node_spec import Platform
-from unit.ccf.written_service import certificate
+from support.domain.given import START, observation, spec, status
+from support.ledgers.written_service import certificate
 from unit.controller.api_server import ApiServer
-from unit.domain.given import START, observation, spec, status
 
 
 async def test_a_restored_snapshot_is_offered_with_its_name_and_time_and_can_be_withdrawn() -> None:

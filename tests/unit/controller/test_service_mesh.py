@@ -16,8 +16,8 @@ from ccf_operator.domain.observation import ContainerView, ReadProgress
 from ccf_operator.domain.obstacles.sources import find_obstacles
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.kube.parsing import pod_view
+from support.domain import given
 from unit.controller.api_server import ApiServer
-from unit.domain import given
 
 
 def test_stage_that_never_answers_is_an_obstacle_that_names_the_proxy():

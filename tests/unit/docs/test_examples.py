@@ -7,8 +7,8 @@ import re
 import pytest
 
 from ccf_operator.ccf.versions.releases import NEWEST
-from pages import ROOT
-from unit.domain.given import spec
+from support.docs.pages import ROOT
+from support.domain.given import spec
 
 DOCKERFILE = "examples/ccf-image/Dockerfile"
 

@@ -1,7 +1,7 @@
 from __future__ import annotations
 
 from hack import limits_page
-from pages import ROOT
+from support.docs.pages import ROOT
 
 
 def test_the_page_lists_the_current_limits() -> None:

@@ -14,7 +14,7 @@ from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec
 from ccf_operator.api.decision import CCFRecoveryDecisionSpec
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.model import labels
-from pages import ROOT, blocks
+from support.docs.pages import ROOT, blocks
 
 SPECS = {
     labels.ARCHIVE_KIND: CCFArchiveSpec,

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from ccf_operator.api.spec import CCFNetworkSpec
-from pages import ROOT, Block, Reading, blocks, commands
+from support.docs.pages import ROOT, Block, Reading, blocks, commands
 
 DOCS = ROOT / "docs"
 PROCEDURES = [
@@ -26,7 +26,7 @@ SKIPPED = {f"{block} {block.why_not}": block for block in COMMAND_BLOCKS if bloc
 def test_every_command_block_is_run_by_a_test_or_marked_as_skipped(block: Block) -> None:
     if block.why_not:
         return
-    assert block.runner, f"{block} is run by nothing: mark it, as tests/pages.py says"
+    assert block.runner, f"{block} is run by nothing: mark it, as tests/support/docs/pages.py says"
     assert f'Reading("{block.page}", __file__)' in (ROOT / block.runner).read_text()
 
 

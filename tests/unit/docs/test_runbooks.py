@@ -11,7 +11,7 @@ from ccf_operator.api.reasons import Reason
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.presentation.reasons import MEANINGS, Health, Runbook, runbook_of
 from ccf_operator.member.findings import CheckName
-from pages import ROOT, commands
+from support.docs.pages import ROOT, commands
 
 RUNBOOKS = ROOT / "docs/runbooks"
 TRIAGE = (RUNBOOKS / "README.md").read_text()

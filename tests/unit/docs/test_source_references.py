@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from pages import ROOT
+from support.docs.pages import ROOT
 
 SOURCE = ROOT / "operator/ccf_operator"
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from terminal import CommandFailed, Terminal
+from support.docs.terminal import CommandFailed, Terminal
 
 pytestmark = pytest.mark.linux
 

@@ -7,8 +7,8 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.default_durability import is_periodic_by_default
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest, revision_settings, with_settings
-from unit.domain import given
-from unit.render.orders import confidential
+from support.domain import given
+from support.specs.orders import confidential
 
 VALUES = [None, *Durability]
 

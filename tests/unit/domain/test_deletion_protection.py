@@ -4,7 +4,7 @@ import pytest
 
 from ccf_operator.domain import spec_digests
 from ccf_operator.domain.observation import SpecReferences
-from unit.domain.given import spec
+from support.domain.given import spec
 
 
 @pytest.mark.parametrize("value", [True, False])

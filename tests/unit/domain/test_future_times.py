@@ -25,7 +25,7 @@ from ccf_operator.domain.steps.clock import correct_times
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.node_objects import node_objects
 from ccf_operator.render.node_spec import Platform, order
-from unit.domain.given import at, attempt, context, inputs, status, volume
+from support.domain.given import at, attempt, context, inputs, status, volume
 
 STORED = (
     NetworkStatus,

@@ -8,7 +8,7 @@ import pytest
 
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.presentation.reasons import MEANINGS, Health, health_of
-from unit.domain.health_cases import CASES, Case, object_of
+from support.domain.health_cases import CASES, Case, object_of
 
 EACH_CASE = pytest.mark.parametrize("case", CASES, ids=lambda case: case.name)
 

@@ -11,7 +11,7 @@ from ccf_operator.domain.helper_pods.policy import KIND_BY_TASK, MIN_BYTES_PER_H
 from ccf_operator.domain.observation import ContainerView, Terminated
 from ccf_operator.model import names
 from ccf_operator.model.labels import ARCHIVE_TASK, READERS, ROLE, Role
-from unit.domain.given import at, claim, observation, pod, spec, status
+from support.domain.given import at, claim, observation, pod, spec, status
 
 SPEC = spec(recovery={"startDeadline": "3m"})
 WAITING, RUNNING = ContainerView(), ContainerView(running=True)

@@ -12,7 +12,7 @@ from ccf_operator.domain.effects import AnnotateClaim, DeletePod, Effect, Publis
 from ccf_operator.domain.observation import ContainerView, PersistentVolumeView, PodView
 from ccf_operator.domain.steps.kubernetes_objects import terminate_network
 from ccf_operator.model import names
-from unit.domain.given import (
+from support.domain.given import (
     OLD,
     attempt,
     candidate,

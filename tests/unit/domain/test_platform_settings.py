@@ -13,7 +13,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation.platform_summary import summarize_platform
 from ccf_operator.domain.protection.opening_hold import opening_hold
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest, revision_settings, with_settings
-from unit.simulation.history import History
+from model.history import History
 
 SECTION = {"platform": "AKSVirtualNodes", "securityPolicy": {"configMapKeyRef": {"name": "policy", "key": "rego"}}}
 ALLOWED = {**SECTION, "allowVirtual": True}

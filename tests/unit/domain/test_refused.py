@@ -27,8 +27,8 @@ from ccf_operator.domain.obstacles.sources import GRACE_PERIOD, find_obstacles, 
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.steps.joiners import stop_failed_joiners
 from ccf_operator.model import labels
-from unit.domain import given
-from unit.domain.given import at
+from support.domain import given
+from support.domain.given import at
 
 WEBHOOK_ERROR = 'Internal error occurred: failed calling webhook "check.corp.example": connection refused'
 

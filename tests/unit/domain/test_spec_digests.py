@@ -15,7 +15,7 @@ from ccf_operator.domain.spec_digests import (
     storage_digest,
 )
 from ccf_operator.domain.steps.first_node import plan_first_node
-from unit.domain.given import at, context, inputs, record, spec, status
+from support.domain.given import at, context, inputs, record, spec, status
 
 
 @pytest.mark.parametrize(

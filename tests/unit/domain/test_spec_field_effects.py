@@ -16,7 +16,7 @@ from pydantic import BaseModel
 from ccf_operator.api.durability import Durability
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.domain.spec_digests import revision_digest
-from unit.domain.given import spec
+from support.domain.given import spec
 
 REPLACES_NODES = {
     "attestation.host_data_transparent_statement_path",

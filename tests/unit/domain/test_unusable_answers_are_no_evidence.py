@@ -8,7 +8,7 @@ import pytest
 
 from ccf_operator.api.node_status import Command
 from ccf_operator.domain.quorum.verdict import judge_service_loss
-from unit.domain.given import answers, config, configuration, context, pending, record, status, terminated, view
+from support.domain.given import answers, config, configuration, context, pending, record, status, terminated, view
 
 UNKNOWN = "Hibernating"
 

@@ -19,8 +19,8 @@ from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import DeletePod
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.recovery.tokens import token_belongs_to_attempt
-from unit.domain import given
-from unit.domain.given import START, UID, answers, claim, labels_of, machine, observation, pod
+from support.domain import given
+from support.domain.given import START, UID, answers, claim, labels_of, machine, observation, pod
 
 RELEASED_STATUSES: dict[str, Any] = json.loads((Path(__file__).parents[1] / "api" / "statuses_before.json").read_text())
 """Statuses that version 0.1.0 wrote, by phase and step of the attempt."""

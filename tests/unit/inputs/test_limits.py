@@ -5,9 +5,9 @@ import json
 
 import pytest
 
-from address_space import run_within_1_gb
 from ccf_operator.inputs import limits
 from ccf_operator.inputs.limits import JSON_DEPTH, JSON_VALUES, Limit, LimitExceeded, load_json, read_file, read_stream
+from support.address_space import run_within_1_gb
 
 SMALL = Limit("a test file", 1024, "")
 

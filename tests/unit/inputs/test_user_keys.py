@@ -20,7 +20,7 @@ from hypothesis import strategies as st
 
 from ccf_operator.inputs import user_keys
 from ccf_operator.inputs.user_text import BadInput
-from saved_forms import PEM_LAYOUTS, certificate_for, der, private_pem, saved_pem, seeded
+from support.cli.saved_forms import PEM_LAYOUTS, certificate_for, der, private_pem, saved_pem, seeded
 
 KEY, CA_KEY = (ec.derive_private_key(number, ec.SECP384R1()) for number in (7**100, 11**100))
 CERTIFICATE, PRIVATE = certificate_for(KEY), private_pem(KEY)

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ccf_operator.inputs.user_text import BadInput, decode_text, parse_json
-from saved_forms import saved_text, seeded
+from support.cli.saved_forms import saved_text, seeded
 
 TEXT = st.text(st.sampled_from('ab {}"\n\téü€ж一\U0001f600'), max_size=40)
 

@@ -8,8 +8,8 @@ from ccf_operator.domain.helper_pods.policy import Kind, kind_of
 from ccf_operator.kube.parsing import pod_view
 from ccf_operator.model.labels import ARCHIVE_TASK, HELPER, ROLE
 from ccf_operator.render.helper_pod_builder import helper_pod
-from unit.domain.given import START
-from unit.render import orders
+from support.domain.given import START
+from support.specs import orders
 
 RELEASED = {
     Kind.SCANNER: ("bank-scan-0a1b2c3d", {ROLE: "scanner"}),

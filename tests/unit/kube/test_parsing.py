@@ -12,7 +12,7 @@ from ccf_operator.kube.parsing import event_view, machine_view, moment, pod_view
 from ccf_operator.model.labels import ROLE
 from ccf_operator.model.node_command import Command
 from ccf_operator.render.pod import pod as rendered
-from unit.render.orders import order_of
+from support.specs.orders import order_of
 
 
 def raw(**status: Any) -> dict[str, Any]:

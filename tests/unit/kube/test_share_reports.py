@@ -7,7 +7,7 @@ import pytest
 
 from ccf_operator.domain.observation import ShareReport
 from ccf_operator.kube.share_reports import event, share_report
-from unit.domain.given import NEW, UID, at
+from support.domain.given import NEW, UID, at
 
 NETWORK = {"name": "bank", "namespace": "prod", "uid": UID}
 REPORT = ShareReport(NEW, "a" * 64, 1, 2, at(5))

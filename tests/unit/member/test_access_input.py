@@ -15,7 +15,7 @@ from ccf_operator.member.records import Governance, Identity, Witnessed
 from ccf_operator.member.witness_file import from_document, to_document
 from ccf_operator.model.identity import key_fingerprint
 from ccf_operator.model.txid import TxID
-from members import generate_operator_member
+from support.consortium.members import generate_operator_member
 
 CERTIFICATE = generate_operator_member("service").certificate_pem
 IDENTITY = Identity(CERTIFICATE, key_fingerprint(CERTIFICATE))

@@ -7,8 +7,19 @@ import pytest
 from ccf_operator.ccf.governance.actions import remove_member
 from ccf_operator.member.checks import check_old_service_down, check_opened, check_recovered
 from ccf_operator.member.findings import CheckName
-from unit.member import views
-from unit.member.views import NOW, POLICY, SEEN, governance, id_of, identity, not_passed, proposal, view, witnessed
+from support.consortium import views
+from support.consortium.views import (
+    NOW,
+    POLICY,
+    SEEN,
+    governance,
+    id_of,
+    identity,
+    not_passed,
+    proposal,
+    view,
+    witnessed,
+)
 
 
 @pytest.mark.parametrize("status", ["Recovering", "WaitingForRecoveryShares"])

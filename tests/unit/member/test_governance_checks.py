@@ -7,7 +7,7 @@ import pytest
 from ccf_operator.member.checks import check_governance, check_threshold, forks_exclude_each_other
 from ccf_operator.member.responses import parse_members
 from ccf_operator.member.witness_file import from_document, to_document
-from unit.member.views import governance, id_of, member, witnessed
+from support.consortium.views import governance, id_of, member, witnessed
 
 OPERATOR = {"recovers": False, "recovery_role": "NonParticipant", "data": {"is_operator": True}}
 

@@ -8,7 +8,7 @@ from ccf_operator.attestation.policy import parse_policy
 from ccf_operator.attestation.utility_vm import UtilityVm
 from ccf_operator.member.checks import check_join_policy
 from ccf_operator.member.responses import parse_join_policy
-from unit.attestation import generated
+from support.attestation import generated
 
 POLICY = parse_policy(generated.POLICY.encode(), "policy")
 HOST_DATA, MEASUREMENT = generated.HOST_DATA.hex(), generated.MEASUREMENT.hex()

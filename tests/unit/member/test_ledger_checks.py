@@ -4,7 +4,7 @@ import pytest
 
 from ccf_operator.member.checks import check_lineage, check_no_rollback, check_transaction
 from ccf_operator.model.txid import TxID
-from unit.member.views import CREATED, id_of, view, witnessed
+from support.consortium.views import CREATED, id_of, view, witnessed
 
 
 @pytest.mark.parametrize(

@@ -8,9 +8,9 @@ from ccf_operator.attestation.evidence import Evidence
 from ccf_operator.attestation.policy import Policy, parse_policy
 from ccf_operator.attestation.report import parse_report
 from ccf_operator.member.checks import check_nodes
-from unit.attestation import generated
+from support.attestation import generated
+from support.consortium.views import NOW, POLICY, id_of, not_passed, virtual
 from unit.attestation.real_reports import PRODUCTS, needs_real_reports, real
-from unit.member.views import NOW, POLICY, id_of, not_passed, virtual
 
 PEER, OTHER = id_of("node-0"), id_of("node-1")
 SNP_POLICY = parse_policy(generated.POLICY.encode(), "policy")

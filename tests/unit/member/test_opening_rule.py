@@ -15,7 +15,7 @@ from ccf_operator.cli.sessions.knowledge import Knowledge
 from ccf_operator.cli.sessions.service import Expected
 from ccf_operator.member.checks import check_proposals
 from ccf_operator.member.findings import CheckName
-from unit.member.views import identity, opening, proposal, view, witnessed
+from support.consortium.views import identity, opening, proposal, view, witnessed
 
 NEW, OLD = identity("new"), identity("old")
 RECOVERED = Expected(NEW.certificate, NEW.key, OLD.key)

@@ -11,8 +11,8 @@ from ccf_operator.agent.__main__ import execute
 from ccf_operator.agent.policy_file import parse_agent_policy
 from ccf_operator.agent.state_directory import StateDirectory
 from ccf_operator.model.durations import Duration
-from unit.member.views import identity
-from unit.releases.released import FIXTURES, RELEASES, lost, read
+from support.consortium.views import identity
+from support.releases.released import FIXTURES, RELEASES, lost, read
 
 pytestmark = pytest.mark.parametrize("release", [one for one in RELEASES if one not in ("7e05a18", "b6311d00")])
 

@@ -9,10 +9,10 @@ import pytest
 
 from ccf_operator.backup.archive.records import Claim
 from ccf_operator.backup.archive.restoring import restore_archive
-from unit.backup.copies import wanted
-from unit.backup.followed_archive import EAST, FollowedArchive, entries_of
-from unit.releases.released import FIXTURES, lost, read, releases_with
-from unit.stage.volumes import silent
+from support.backups.copies import wanted
+from support.backups.followed_archive import EAST, FollowedArchive, entries_of
+from support.ledgers.volumes import silent
+from support.releases.released import FIXTURES, lost, read, releases_with
 
 pytestmark = pytest.mark.parametrize("release", releases_with("archive"))
 

@@ -22,8 +22,8 @@ from ccf_operator.model.stored_formats import CHECKPOINT, VOLUME_LAYOUT, NewerFo
 from ccf_operator.stage.__main__ import main
 from ccf_operator.stage.checkpoint_file import forget_verified, read_verified
 from ccf_operator.stage.scrub import ScrubOrder, scrub
-from unit.backup.copies import NOON, chunk, copy, order, store_in, wanted, written_on
-from unit.stage.volumes import fingerprints, plan_json, put_ledger, silent
+from support.backups.copies import NOON, chunk, copy, order, store_in, wanted, written_on
+from support.ledgers.volumes import fingerprints, plan_json, put_ledger, silent
 
 NEWER_FORMAT_EXIT_CODE = 11
 

@@ -16,9 +16,9 @@ from ccf_operator.cli.governance import removals
 from ccf_operator.cli.sessions.knowledge import read_agent_state
 from ccf_operator.cli.sessions.record_files import record_file
 from ccf_operator.member import agent_state
-from members import generate_member
-from unit.cli.kubectl_stub import stub
-from unit.releases.released import FIXTURES, lost, read, releases_with
+from support.cli.kubectl_stub import stub
+from support.consortium.members import generate_member
+from support.releases.released import FIXTURES, lost, read, releases_with
 
 pytestmark = pytest.mark.component
 

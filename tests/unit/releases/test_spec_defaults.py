@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 
 from ccf_operator.api.crd import definition
-from unit.releases.released import FIXTURES
+from support.releases.released import FIXTURES
 
 
 def defaulted_fields(schema, path, known):

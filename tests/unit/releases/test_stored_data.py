@@ -23,11 +23,11 @@ from ccf_operator.model.labels import ARCHIVE_ANNOTATION, VOLUME_ANNOTATION
 from ccf_operator.stage.scan import scan_volume
 from ccf_operator.stage.scrub import ScrubOrder, scrub
 from ccf_operator.stage.staging import stage
-from unit.backup.copies import store_in, wanted
-from unit.backup.followed_archive import EAST, WEST
-from unit.domain.given import claim, spec
-from unit.releases.released import FIXTURES, RELEASES, copy_volume, lost, read, releases_with
-from unit.stage.volumes import fingerprints, plan, silent
+from support.backups.copies import store_in, wanted
+from support.backups.followed_archive import EAST, WEST
+from support.domain.given import claim, spec
+from support.ledgers.volumes import fingerprints, plan, silent
+from support.releases.released import FIXTURES, RELEASES, copy_volume, lost, read, releases_with
 
 STATUSES = sorted(str(path.relative_to(FIXTURES)) for path in FIXTURES.glob("*/status/*.json"))
 WITH_REVISIONS = WITH_BACKUPS = [release for release in RELEASES if release != "7e05a18"]

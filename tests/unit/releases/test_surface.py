@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from release_surface import surface, untyped_fields
-from unit.releases.released import FIXTURES, RELEASES, read
+from support.releases.release_surface import surface, untyped_fields
+from support.releases.released import FIXTURES, RELEASES, read
 
 ROOT = Path(__file__).parents[3]
 

@@ -6,7 +6,6 @@ import re
 import pytest
 import yaml
 
-from additions import ADDITIONS, AGENT, DEBUG, PODS, TOKEN
 from ccf_operator.api.node_status import Command
 from ccf_operator.ccf.versions.releases import ASSUMED
 from ccf_operator.ccf.versions.settings import unsupported_settings
@@ -19,8 +18,9 @@ from ccf_operator.render.ccf_config import config_json
 from ccf_operator.render.network_policy import OperatorPods, network_policy
 from ccf_operator.render.node_objects import config_map
 from ccf_operator.render.pod import confined, pod
-from pages import blocks
-from unit.render.orders import NETWORK, NODE, NOW, VOLUME, confidential, order_of, spec
+from support.docs.pages import blocks
+from support.specs.additions import ADDITIONS, AGENT, DEBUG, PODS, TOKEN
+from support.specs.orders import NETWORK, NODE, NOW, VOLUME, confidential, order_of, spec
 
 
 def test_sidecar_follows_ccf_with_its_restrictions_and_a_short_grace_period():

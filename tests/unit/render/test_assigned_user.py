@@ -7,7 +7,7 @@ from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest
 from ccf_operator.kube.parsing import pod_view
 from ccf_operator.render.helper_pods import scanner_pod
 from ccf_operator.render.pod import pod
-from unit.render import orders
+from support.specs import orders
 
 PLATFORM = {"userAssignment": "Platform"}
 

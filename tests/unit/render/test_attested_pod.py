@@ -16,7 +16,7 @@ from ccf_operator.render.attested_pod import policy_copy
 from ccf_operator.render.ccf_config import config_json
 from ccf_operator.render.node_spec import NotRenderable
 from ccf_operator.render.pod import pod
-from tests.unit.render.orders import NETWORK, PLATFORM, POLICY, confidential, order_of
+from tests.support.specs.orders import NETWORK, PLATFORM, POLICY, confidential, order_of
 
 TOLERATION = {"key": "virtual-kubelet.io/provider", "operator": "Exists", "effect": "NoSchedule"}
 

@@ -21,7 +21,7 @@ from ccf_operator.contract.backup_order import (
 from ccf_operator.render.backup_pods import BackupOrder, copier_pod, restorer_pod, verifier_pod
 from ccf_operator.render.helper_pod_builder import fitted
 from ccf_operator.render.helper_pods import scanner_pod, spare_scrubber_pod
-from unit.render import orders
+from support.specs import orders
 
 NODE = NodeRecord(
     name="bank-0a1b2-1",

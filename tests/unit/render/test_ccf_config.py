@@ -17,7 +17,7 @@ from ccf_operator.render.ccf_config import config_json
 from ccf_operator.render.node_objects import config_map
 from ccf_operator.render.pod import ccf_container
 from simulator import config as ccf
-from unit.render.orders import NODE, order_of
+from support.specs.orders import NODE, order_of
 
 HOST = f"{NODE}.bank-nodes.money.svc.cluster.example"
 

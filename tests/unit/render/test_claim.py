@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from ccf_operator.model import labels
 from ccf_operator.render.claim import claim
-from unit.render.orders import NETWORK, NODE, VOLUME, spec
+from support.specs.orders import NETWORK, NODE, VOLUME, spec
 
 
 def test_pvc_has_no_owner_reference_but_identifies_its_network_and_node() -> None:

@@ -8,7 +8,7 @@ from ccf_operator.cli.preflight.storage import judge_selinux
 from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.model.labels import ARCHIVE_TASK, DO_NOT_DISRUPT
 from ccf_operator.render.helper_pod_builder import helper_pod
-from unit.render import orders
+from support.specs import orders
 
 LEVEL = {"level": "s0:c1,c2,c3"}
 

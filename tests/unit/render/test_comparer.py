@@ -5,8 +5,8 @@ import json
 from ccf_operator.api.node_status import Machine
 from ccf_operator.model import labels
 from ccf_operator.render.helper_pods import comparer_pod
-from unit.domain.given import record
-from unit.render import orders
+from support.domain.given import record
+from support.specs import orders
 
 CANDIDATE = record("r", generation=3, machine=Machine(name="m7"))
 

@@ -10,7 +10,7 @@ import pytest
 from ccf_operator.api.node_status import Command
 from ccf_operator.contract.stage_plan import parse_plan
 from ccf_operator.render.node_objects import config_map
-from unit.render.orders import CERTIFICATE, NETWORK, NODE, VOLUME, order_of
+from support.specs.orders import CERTIFICATE, NETWORK, NODE, VOLUME, order_of
 
 
 def test_config_map_is_immutable_and_owned_by_the_network() -> None:

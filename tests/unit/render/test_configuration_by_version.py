@@ -24,7 +24,7 @@ from ccf_operator.render.node_objects import config_map
 from ccf_operator.render.pod import ccf_container
 from simulator.schema import ListOf, MapOf, Null, Open, check, schema_of
 from simulator.versions import Version
-from unit.render.orders import order_of, spec
+from support.specs.orders import order_of, spec
 
 SPEC: dict[str, Any] = {
     "clientInterface": {

@@ -22,8 +22,8 @@ from ccf_operator.model import labels
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.helper_pod_builder import helper_pod, ledger_volume, operator_container
 from ccf_operator.stage.__main__ import main as stage_main
-from unit.domain.given import UID, at, claim, observation, spec
-from unit.render import orders
+from support.domain.given import UID, at, claim, observation, spec
+from support.specs import orders
 
 OTHER_NETWORK = "99999999-0000-0000-0000-000000000000"
 RUNNING = {"phase": "Running", "containerStatuses": [{"name": "scanner", "state": {"running": {}}}]}

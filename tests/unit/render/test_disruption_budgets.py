@@ -12,7 +12,7 @@ from ccf_operator.model import labels
 from ccf_operator.model.labels import Role
 from ccf_operator.render.disruption_budgets import recovery_budget, trusted_budget
 from ccf_operator.render.pod import pod
-from unit.render.orders import NETWORK, order_of
+from support.specs.orders import NETWORK, order_of
 
 _HOLDS = {"In": lambda value, values: value in values, "NotIn": lambda value, values: value not in values}
 

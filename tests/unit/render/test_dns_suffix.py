@@ -12,7 +12,7 @@ from ccf_operator.kube.parsing import pod_view
 from ccf_operator.render.ccf_config import config_json
 from ccf_operator.render.pod import pod
 from ccf_operator.render.services import services
-from unit.render.orders import NETWORK, NODE, order_of
+from support.specs.orders import NETWORK, NODE, order_of
 
 
 @pytest.mark.parametrize("command", Command)

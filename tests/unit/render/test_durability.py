@@ -10,7 +10,7 @@ from ccf_operator.render.helper_resources import shared_with_sidecar
 from ccf_operator.render.node_objects import stage_plan
 from ccf_operator.render.pod import pod
 from ccf_operator.render.sync_container import needs_sync_container, with_sync_container
-from unit.render.orders import confidential, order_of
+from support.specs.orders import confidential, order_of
 
 
 def order(durability, **changes):

@@ -14,7 +14,7 @@ from ccf_operator.domain.effects import ProbeImage
 from ccf_operator.model.quantities import parse_quantity
 from ccf_operator.render import backup_pods, helper_pods
 from ccf_operator.render.helper_resources import helper_resources
-from unit.render import orders
+from support.specs import orders
 
 LARGE = {"requests": {"cpu": 8, "memory": "16Gi"}, "limits": {"cpu": 8, "memory": "16Gi", "example.com/gpu": 1}}
 KEPT = {"persistentVolumeClaim": {"claimName": "kept"}}

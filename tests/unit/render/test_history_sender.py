@@ -8,8 +8,8 @@ from ccf_operator.model import labels, names
 from ccf_operator.render.helper_pods import backfill_pod, history_sender_pod
 from ccf_operator.render.node_objects import config_map, node_objects
 from ccf_operator.render.node_spec import order
-from unit.domain.given import terminated
-from unit.render import orders
+from support.domain.given import terminated
+from support.specs import orders
 
 
 def record(name: str, **fields: object) -> NodeRecord:

@@ -6,7 +6,7 @@ from ccf_operator.domain.spec_digests import probe_digest
 from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.helper_pods import image_probe_pod
-from unit.render import orders
+from support.specs import orders
 
 NETWORK = NetworkRef("b" * 40, "default", "0f1e2d3c-0000-0000-0000-000000000000")
 

@@ -31,9 +31,9 @@ from ccf_operator.render.helper_pods import (
 from ccf_operator.render.listing_pod import ListingPod, listing_pod
 from ccf_operator.render.network_policy import OperatorPods, network_policy
 from ccf_operator.render.pod import pod
-from network_policies import Pod, default_deny, documented_policies, is_allowed
-from unit.render import orders
-from unit.render.orders import NETWORK
+from support.network_policies import Pod, default_deny, documented_policies, is_allowed
+from support.specs import orders
+from support.specs.orders import NETWORK
 
 CLIENT, NODE, STAGE, HISTORY, OPERATOR_INTERFACE, JOIN, TUNNEL = 8080, 8081, 8082, 8083, 8443, 8444, 15008
 UNUSED = 9090

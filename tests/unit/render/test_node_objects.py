@@ -12,7 +12,7 @@ from ccf_operator.domain.observation import SpecReferences
 from ccf_operator.model import labels
 from ccf_operator.render.node_objects import node_objects
 from ccf_operator.render.node_spec import NodeOrder
-from unit.render.orders import PLATFORM, order_of
+from support.specs.orders import PLATFORM, order_of
 
 
 def config_digest(order: NodeOrder) -> str:

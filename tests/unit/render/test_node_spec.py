@@ -11,7 +11,7 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.observation import SpecReferences
 from ccf_operator.domain.spec_digests import pod_spec_digest
 from ccf_operator.render.node_spec import NotRenderable, order
-from unit.render.orders import INPUTS, NETWORK, NODE, NOW, PLATFORM, order_of, spec, status
+from support.specs.orders import INPUTS, NETWORK, NODE, NOW, PLATFORM, order_of, spec, status
 
 
 def render_error(wanted: NetworkStatus, inputs: SpecReferences = INPUTS, node: str = NODE) -> str:

@@ -11,7 +11,7 @@ from ccf_operator.api.node_status import Command
 from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.model import labels
 from ccf_operator.render.pod import pod
-from unit.render.orders import NODE, VOLUME, order_of
+from support.specs.orders import NODE, VOLUME, order_of
 
 COMMANDS = list(Command)
 ANTI_AFFINITY = "podAntiAffinity"

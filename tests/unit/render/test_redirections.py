@@ -14,7 +14,7 @@ from ccf_operator.domain.spec_digests import revision_digest, revision_settings,
 from ccf_operator.model import labels
 from ccf_operator.render.ccf_config import alternative_names, config_json
 from ccf_operator.render.pod import pod
-from unit.render.orders import order_of
+from support.specs.orders import order_of
 
 
 def order_with(redirections):

@@ -7,7 +7,7 @@ import pytest
 from ccf_operator.api.node_status import Command, Placement
 from ccf_operator.model import labels
 from ccf_operator.render.scheduling import scheduling_terms
-from unit.render.orders import NETWORK, spec, status
+from support.specs.orders import NETWORK, spec, status
 
 
 def terms(placement, attempt=None):

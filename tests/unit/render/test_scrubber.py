@@ -8,7 +8,7 @@ from ccf_operator.api.node_status import Command, Machine, NodeRecord
 from ccf_operator.model.labels import SAFE_TO_EVICT
 from ccf_operator.model.txid import TxID
 from ccf_operator.render.helper_pods import scrubber_pod, spare_scrubber_pod
-from unit.render import orders
+from support.specs import orders
 
 
 @pytest.mark.parametrize(("command", "goes_on"), [(Command.RECOVER, (0, 2)), (Command.JOIN, ())])

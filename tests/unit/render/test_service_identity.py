@@ -9,8 +9,8 @@ import pytest
 from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.model.identity import expires_at
 from ccf_operator.render.service_identity import identity_config_map
-from members import generate_operator_member
-from unit.render.orders import NETWORK
+from support.consortium.members import generate_operator_member
+from support.specs.orders import NETWORK
 
 
 def test_bundle_has_one_certificate_before_the_first_recovery() -> None:

@@ -10,8 +10,8 @@ from ccf_operator.model import labels
 from ccf_operator.render.ccf_config import alternative_names
 from ccf_operator.render.pod import pod
 from ccf_operator.render.services import client_service, governance_service, nodes_service
-from unit.domain import given
-from unit.render.orders import NETWORK, order_of
+from support.domain import given
+from support.specs.orders import NETWORK, order_of
 
 
 def selects(service: dict[str, object], pod_labels: dict[str, str]) -> bool:

@@ -13,7 +13,7 @@ from ccf_operator.kube.parsing import pod_view
 from ccf_operator.model import labels
 from ccf_operator.render.node_objects import node_objects
 from ccf_operator.render.pod import pod
-from tests.unit.render.orders import NODE, VOLUME, confidential, order_of, spec
+from tests.support.specs.orders import NODE, VOLUME, confidential, order_of, spec
 
 REPORT = '{"version": 1, "outcome": "Staged"}'
 

@@ -4,7 +4,7 @@ from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.model import labels
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.helper_pods import scanner_pod
-from unit.render import orders
+from support.specs import orders
 
 NETWORK = NetworkRef("b" * 40, "default", "0f1e2d3c-0000-0000-0000-000000000000")
 

@@ -23,7 +23,7 @@ from ccf_operator.model.identity import node_id
 from ccf_operator.stage import active_writers
 from ccf_operator.stage.active_writers import ActiveWriterFound, record_files, require_no_active_writers
 from ccf_operator.stage.staging import stage
-from unit.stage.volumes import plan, put_ledger, silent
+from support.ledgers.volumes import plan, put_ledger, silent
 
 FORMER_NODE = {"node": "bank-a", "nodeId": "ab" * 32, "address": "127.0.0.1", "port": 1}
 

@@ -19,9 +19,9 @@ from ccf_operator.stage.history import ledger_directories
 from ccf_operator.stage.joining import HistoryRequest, Part, Receive
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.staging import stage
-from members import generate_member
-from unit.stage.transfers import VolumeTransfer, no_transfer
-from unit.stage.volumes import COMMITTED, LEDGERS, fingerprints, names, plan, put_ledger, silent, with_snapshots
+from support.consortium.members import generate_member
+from support.ledgers.transfers import VolumeTransfer, no_transfer
+from support.ledgers.volumes import COMMITTED, LEDGERS, fingerprints, names, plan, put_ledger, silent, with_snapshots
 
 pytestmark = pytest.mark.linux
 

@@ -12,8 +12,8 @@ from ccf_operator.stage.background_survey import AT_A_TIME, surveying_in_backgro
 from ccf_operator.stage.checkpoint_file import read_verified
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import survey_on_volume
-from unit.backup.copies import chunk, written_on
-from unit.stage.volumes import silent
+from support.backups.copies import chunk, written_on
+from support.ledgers.volumes import silent
 
 
 def receive_ledger(tmp_path: Path) -> Path:

@@ -16,7 +16,7 @@ from ccf_operator.stage.checkpoint_file import read_verified
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.staging import stage
 from ccf_operator.stage.surveying import survey_and_checkpoint, survey_on_volume, survey_with_comparison_deadline
-from unit.stage.volumes import flip_bit, plan, put_ledger, silent
+from support.ledgers.volumes import flip_bit, plan, put_ledger, silent
 
 FIRST, SECOND = "ledger_1-42.committed", "ledger_43-115.committed"
 """All committed files except the last, which is always verified again."""

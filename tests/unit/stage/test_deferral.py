@@ -15,8 +15,8 @@ from ccf_operator.stage.comparison import compare_needed_files
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.staging import stage
 from ccf_operator.stage.surveying import CHECKPOINT_MAX_AGE, survey_and_checkpoint, survey_with_comparison_deadline
-from unit.ccf.written_service import WrittenService
-from unit.stage.volumes import flip_bit, plan, silent, with_snapshots
+from support.ledgers.volumes import flip_bit, plan, silent, with_snapshots
+from support.ledgers.written_service import WrittenService
 
 ESSENTIAL = "ledger_1-42.committed"
 OLDER = "ledger_43-115.committed"

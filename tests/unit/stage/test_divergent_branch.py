@@ -17,9 +17,9 @@ from simulator import receipts
 from simulator.shares import EncryptedSecretsHistory
 from simulator.snapshots import serialise
 from simulator.snapshotter import evidence
-from unit.ccf.written_service import WrittenService
-from unit.stage.transfers import VolumeTransfer
-from unit.stage.volumes import fingerprints, plan, silent
+from support.ledgers.transfers import VolumeTransfer
+from support.ledgers.volumes import fingerprints, plan, silent
+from support.ledgers.written_service import WrittenService
 
 pytestmark = pytest.mark.component
 

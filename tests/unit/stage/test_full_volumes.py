@@ -14,7 +14,7 @@ import pytest
 from ccf_operator.contract.stage_report import Outcome
 from ccf_operator.stage.scrub import ScrubOrder, scrub
 from ccf_operator.stage.staging import stage
-from unit.stage.volumes import plan, put_ledger, silent, with_snapshots
+from support.ledgers.volumes import plan, put_ledger, silent, with_snapshots
 
 
 @pytest.mark.parametrize("code", [errno.ENOSPC, errno.EDQUOT])

@@ -19,10 +19,10 @@ from ccf_operator.stage.staging import stage
 from simulator.kv import Store
 from simulator.ledger_format import SINGLETON_KEY
 from simulator.snapshots import SNAPSHOT_EVIDENCE
-from unit.backup.copies import written_on
+from support.backups.copies import written_on
+from support.ledgers.volumes import COMMITTED, LEDGERS, names, plan, silent, with_snapshots
+from support.ledgers.written_service import WrittenService
 from unit.ccf.two_generations import Volume
-from unit.ccf.written_service import WrittenService
-from unit.stage.volumes import COMMITTED, LEDGERS, names, plan, silent, with_snapshots
 
 
 def stage_candidate(volume: Path, generation: int = 1, lineage: tuple[int, ...] = (0,), **history: Any) -> Report:

@@ -25,9 +25,8 @@ from ccf_operator.stage.joining import HistoryRequest
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.staging import stage
 from ccf_operator.stage.transfer import Receiver, TransferFailed
-from unit.ccf.written_service import WrittenService
-from unit.stage.transfers import VolumeTransfer, no_transfer
-from unit.stage.volumes import (
+from support.ledgers.transfers import VolumeTransfer, no_transfer
+from support.ledgers.volumes import (
     COMMITTED,
     LEDGERS,
     fingerprints,
@@ -38,6 +37,7 @@ from unit.stage.volumes import (
     silent,
     with_snapshots,
 )
+from support.ledgers.written_service import WrittenService
 
 pytestmark = pytest.mark.component
 

@@ -11,7 +11,7 @@ from ccf_operator.ccf.ledger.survey import survey_lineage
 from ccf_operator.contract.stage_plan import BadPlan
 from ccf_operator.stage.later_services import PossibleOpening, possible_openings
 from ccf_operator.stage.staging import stage
-from unit.stage.volumes import fingerprints, plan, plan_json, put_ledger, silent
+from support.ledgers.volumes import fingerprints, plan, plan_json, put_ledger, silent
 
 
 def find_openings(volume: Path, *possibly_opened: int, count: int = -1) -> list[PossibleOpening]:

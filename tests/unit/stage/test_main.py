@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from unit.stage.volumes import LEDGERS, fingerprints, plan_json, put_ledger
+from support.ledgers.volumes import LEDGERS, fingerprints, plan_json, put_ledger
 
 pytestmark = pytest.mark.component
 

@@ -22,9 +22,9 @@ from ccf_operator.stage.history import ledger_directories
 from ccf_operator.stage.scan import scan_volume
 from ccf_operator.stage.scrub import ScrubOrder, scrub
 from ccf_operator.stage.staging import stage
-from unit.backup.copies import chunk, written_on
-from unit.stage.long_ledgers import write_long_ledger
-from unit.stage.volumes import plan, put_ledger, silent
+from support.backups.copies import chunk, written_on
+from support.ledgers.long_ledgers import write_long_ledger
+from support.ledgers.volumes import plan, put_ledger, silent
 
 INCREMENTAL = ScrubOrder(0, keep_snapshots=1)
 

@@ -14,8 +14,8 @@ from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.scrub import ScrubOrder, scrub
 from ccf_operator.stage.staging import stage
-from unit.stage.transfers import VolumeTransfer, no_transfer
-from unit.stage.volumes import COMMITTED, LEDGERS, fingerprints, flip_bit, names, plan, silent, with_snapshots
+from support.ledgers.transfers import VolumeTransfer, no_transfer
+from support.ledgers.volumes import COMMITTED, LEDGERS, fingerprints, flip_bit, names, plan, silent, with_snapshots
 
 pytestmark = pytest.mark.component
 

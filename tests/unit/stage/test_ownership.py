@@ -16,8 +16,8 @@ from ccf_operator.stage.ownership import OwnedByAnotherUser, require_readable_fi
 from ccf_operator.stage.scan import scan_volume
 from ccf_operator.stage.scrub import ScrubOrder, scrub
 from ccf_operator.stage.staging import stage
-from unit.backup.copies import order, store_in
-from unit.stage.volumes import plan, put_ledger, silent
+from support.backups.copies import order, store_in
+from support.ledgers.volumes import plan, put_ledger, silent
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to another user")
 

@@ -13,7 +13,7 @@ from ccf_operator.domain.observation import ReadProgress
 from ccf_operator.stage.progress import serve_progress
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import survey_with_progress
-from unit.stage.volumes import put_ledger
+from support.ledgers.volumes import put_ledger
 
 
 def free_port(host: str = "127.0.0.1") -> int:

@@ -10,8 +10,8 @@ from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.contract.stage_report import Outcome
 from ccf_operator.stage.scrub import ScrubOrder, scrub
 from ccf_operator.stage.staging import stage
-from unit.stage.transfers import VolumeTransfer
-from unit.stage.volumes import plan, silent, with_snapshots
+from support.ledgers.transfers import VolumeTransfer
+from support.ledgers.volumes import plan, silent, with_snapshots
 
 
 @pytest.mark.parametrize(("attempt", "outcome"), [(None, Outcome.WRITTEN), (1, Outcome.STAGED)])

@@ -12,7 +12,7 @@ from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.contract.stage_report import Outcome
 from ccf_operator.stage.scrub import ScrubOrder, scrub
 from ccf_operator.stage.staging import stage
-from unit.stage.volumes import LEDGERS, plan, silent, with_snapshots
+from support.ledgers.volumes import LEDGERS, plan, silent, with_snapshots
 
 RECOVERIES = 5
 METADATA_BYTES = 16 << 10

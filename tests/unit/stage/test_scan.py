@@ -12,7 +12,7 @@ from ccf_operator.contract.volume_annotation import VolumeAnnotation
 from ccf_operator.model.identity import key_fingerprint
 from ccf_operator.stage.scan import scan_volume
 from ccf_operator.stage.staging import stage
-from unit.stage.volumes import LEDGERS, UID, fingerprints, plan, plan_json, put_ledger, silent, with_snapshots
+from support.ledgers.volumes import LEDGERS, UID, fingerprints, plan, plan_json, put_ledger, silent, with_snapshots
 
 
 def annotation_of(volume: Path) -> VolumeAnnotation:

@@ -17,7 +17,7 @@ from ccf_operator.stage.__main__ import main
 from ccf_operator.stage.scrub import ScrubOrder, scrub
 from ccf_operator.stage.staging import stage
 from simulator.ledger_file import LedgerFile
-from unit.stage.volumes import (
+from support.ledgers.volumes import (
     fail_on_reading,
     fingerprints,
     flip_bit,

@@ -22,7 +22,7 @@ from ccf_operator.model.txid import TxID
 from ccf_operator.stage.room import WRITTEN_BY_CCF
 from ccf_operator.stage.staging import stage
 from ccf_operator.stage.surveying import report_survey
-from unit.stage.volumes import COMMITTED, fingerprints, plan, put_ledger, silent, with_snapshots
+from support.ledgers.volumes import COMMITTED, fingerprints, plan, put_ledger, silent, with_snapshots
 
 TAILS = ["damaged/intact", "damaged/tail-truncated", "damaged/committed-chunk-bits-flipped", "divergent/n1"]
 

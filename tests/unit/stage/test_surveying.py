@@ -19,7 +19,7 @@ from ccf_operator.stage.checkpoint_file import read_verified
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.staging import stage
 from ccf_operator.stage.surveying import CHECKPOINT_MAX_AGE, survey_all_bytes, survey_and_checkpoint, survey_on_volume
-from unit.stage.volumes import flip_bit, plan, put_ledger, silent, surveyed_files, with_snapshots
+from support.ledgers.volumes import flip_bit, plan, put_ledger, silent, surveyed_files, with_snapshots
 
 SECOND = "ledger_43-115.committed"
 """A file that is longer than its samples, and not the last committed one."""

@@ -9,7 +9,7 @@ from ccf_operator.contract.stage_report import Outcome, parse_report, terminatio
 from ccf_operator.stage import synchronous_writes
 from ccf_operator.stage.staging import stage
 from ccf_operator.stage.synchronous_writes import enable_synchronous_writes, why_unsupported
-from unit.stage.volumes import COMMITTED, plan, put_ledger, silent, with_snapshots
+from support.ledgers.volumes import COMMITTED, plan, put_ledger, silent, with_snapshots
 
 pytestmark = pytest.mark.linux
 

@@ -8,7 +8,7 @@ from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.action_descriptions import describe_action, key_in
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.model.identity import key_fingerprint
-from members import generate_operator_member
+from support.consortium.members import generate_operator_member
 
 A, B = (generate_operator_member(name).certificate_pem for name in "ab")
 NAMES = {"ab" * 32: "bank-0"}

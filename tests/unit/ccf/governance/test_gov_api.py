@@ -15,11 +15,11 @@ from pycose.messages.sign1message import Sign1Message
 
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import GovernanceError, NotCommitted
-from member_client import MemberClient, NotAccepted
-from members import generate_member, generate_operator_member
 from simulator import http1, tls
 from simulator.gov_types import Request
 from simulator.identity import endorse, signing_request
+from support.consortium.member_client import MemberClient, NotAccepted
+from support.consortium.members import generate_member, generate_operator_member
 from tooling.simulator.single_node import NOW, VALIDITY, SingleNode
 
 MEMBERS = [generate_member(f"member{i}") for i in range(3)]

@@ -9,7 +9,7 @@ import pytest
 
 from ccf_operator.ccf.governance.reader import ask_governance, ask_join_policy
 from ccf_operator.ccf.governance.state import MemberState, ProposalState
-from unit.ccf.recorded_node import RECORDINGS, Answer, from_table, serve
+from support.recorded_node import RECORDINGS, Answer, from_table, serve
 
 VERSION = "?api-version=2024-07-01"
 RECORDED = {a["path"]: a["answer"]["body"] for a in RECORDINGS if a["method"] == "GET" and "body" in a["answer"]}

@@ -11,7 +11,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 
 from ccf_operator.ccf.governance.cose import ToSign, digest_of, to_raw_signature
 from ccf_operator.model.identity import key_fingerprint
-from unit.ccf.written_service import certificate
+from support.ledgers.written_service import certificate
 
 KEY = ec.generate_private_key(ec.SECP384R1())
 SERVICE = certificate(KEY)

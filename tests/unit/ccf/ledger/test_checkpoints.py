@@ -20,8 +20,8 @@ from ccf_operator.ccf.ledger.files import LedgerFile, chain
 from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
 from ccf_operator.ccf.ledger.survey import Survey, survey_lineage
 from ccf_operator.model.txid import TxID
-from unit.ccf.written_service import WrittenService
-from unit.stage.volumes import flip_bit
+from support.ledgers.volumes import flip_bit
+from support.ledgers.written_service import WrittenService
 
 LEDGERS = Path(__file__).parents[3] / "fixtures" / "ccf" / "ledgers"
 

@@ -7,12 +7,12 @@ import struct
 
 import pytest
 
-from address_space import run_within_1_gb, sparse_file
 from ccf_operator.ccf.ledger.checkpoints import digest_all_bytes
 from ccf_operator.ccf.ledger.entries import read_entries
 from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.stage.checkpoint_file import NAME
-from unit.ccf.written_service import NODES, WrittenService
+from support.address_space import run_within_1_gb, sparse_file
+from support.ledgers.written_service import NODES, WrittenService
 
 pytestmark = pytest.mark.component
 

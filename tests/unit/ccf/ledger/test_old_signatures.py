@@ -13,8 +13,8 @@ from ccf_operator.ccf.ledger.checkpoints import dump, load
 from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.ccf.ledger.survey import survey, survey_lineage
 from ccf_operator.model.txid import TxID
-from unit.ccf.old_signatures import EOL_LEDGER, FORGERIES, OldService, needs_eol_ledger, write_old_ledger
-from unit.ccf.written_service import WrittenService
+from support.ledgers.old_signatures import EOL_LEDGER, FORGERIES, OldService, needs_eol_ledger, write_old_ledger
+from support.ledgers.written_service import WrittenService
 
 
 def test_an_old_ledger_verifies_in_full(tmp_path: Path) -> None:

@@ -17,8 +17,8 @@ from ccf_operator.ccf.ledger.survey import Survey, survey
 from ccf_operator.ccf.ledger.unfinished import BLOCK
 from ccf_operator.stage.staging import stage
 from simulator.merkle import SignMode
-from unit.ccf.written_service import WrittenService
-from unit.stage.volumes import fingerprints, plan, silent
+from support.ledgers.volumes import fingerprints, plan, silent
+from support.ledgers.written_service import WrittenService
 
 REAL = Path(__file__).parents[3] / "fixtures" / "ccf" / "ledgers" / "damaged" / "intact" / "ledger"
 PAGE = 4096

@@ -7,8 +7,8 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from ccf_operator.ccf.ledger.receipts import BadReceipt, verify_receipt
+from support.ledgers.written_service import certificate
 from unit.ccf.ledger.cose_receipt import CLAIMS, KEY, SERVICE, Change, receipt
-from unit.ccf.written_service import certificate
 
 
 def test_valid_receipt_is_accepted_by_the_operator_and_the_ccf_library() -> None:

@@ -17,7 +17,7 @@ from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.ccf.ledger.survey import survey, survey_lineage
 from ccf_operator.model.txid import TxID
 from simulator.merkle import SignMode
-from unit.ccf.written_service import WrittenService
+from support.ledgers.written_service import WrittenService
 
 MODES = pytest.mark.parametrize("mode", SignMode)
 Write = Callable[[WrittenService], object]

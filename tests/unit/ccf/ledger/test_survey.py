@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 from ccf_operator.ccf.ledger.survey import Survey, survey
 from ccf_operator.model.identity import key_fingerprint
 from ccf_operator.model.txid import TxID, recovered_tx_id
-from unit.ccf.written_service import WrittenService
+from support.ledgers.written_service import WrittenService
 
 LEDGERS = Path(__file__).parents[3] / "fixtures" / "ccf" / "ledgers"
 INTACT = ["damaged/intact", "damaged/no-tail", *(f"{s}/n{i}" for s in ("divergent", "lagging") for i in range(3))]

@@ -8,7 +8,7 @@ import pytest
 
 from ccf_operator.ccf.versions.settings import Objection, UnsupportedSetting, unsupported_settings
 from ccf_operator.ccf.versions.version import CCFVersion
-from unit.render.orders import spec
+from support.specs.orders import spec
 
 REQUEST_TARGET = "clientInterface.httpConfiguration.maxRequestTargetSize"
 

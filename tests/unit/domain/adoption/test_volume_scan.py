@@ -20,7 +20,7 @@ from ccf_operator.domain.spec_digests import scanner_digest
 from ccf_operator.model import names
 from ccf_operator.model.labels import HELPER, ROLE, VOLUME_ANNOTATION, Role
 from ccf_operator.model.txid import TxID
-from unit.domain.given import START, at, claim, context, pod, spec
+from support.domain.given import START, at, claim, context, pod, spec
 
 CLAIM = claim("v-x")
 UNREPORTED = ContainerView()

@@ -4,8 +4,8 @@ from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.site_status import SiteStatus
 from ccf_operator.api.spec import AccessMode
 from ccf_operator.api.status import NetworkStatus
-from unit.domain.archive.given_archive import report, status_after, task_pod
-from unit.domain.given import OLD, at, attempt, ended_container, status
+from support.domain.given import OLD, at, attempt, ended_container, status
+from support.domain.given_archive import report, status_after, task_pod
 
 DENIED = {"p": report(failure="AccessDenied")}
 

@@ -18,9 +18,9 @@ from ccf_operator.model.names import OPERATOR_PORT, NetworkRef
 from ccf_operator.render.backup_pods import archive_task_pod
 from ccf_operator.render.helper_pod_builder import fitted
 from ccf_operator.render.network_policy import OperatorPods, network_policy
-from unit.domain import given
-from unit.domain.archive.given_archive import ARCHIVE, BUCKET, task_pod
-from unit.simulation.site_history import Site, active_site
+from model.site_history import Site, active_site
+from support.domain import given
+from support.domain.given_archive import ARCHIVE, BUCKET, task_pod
 
 NETWORK = NetworkRef("bank", "default", given.UID)
 DELETED = "deleted"

@@ -9,7 +9,7 @@ from ccf_operator.domain.archive.site_changes import TRANSITIONS, PromotionBegan
 from ccf_operator.domain.archive.site_state import next_site
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.recovery.transitions import UnknownTransition
-from unit.simulation.site_steps import replaced, run, sites
+from model.steps.site_steps import replaced, run, sites
 
 
 def context_of(site):

@@ -11,7 +11,7 @@ from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.domain.backups.lifecycle import decide_backup
 from ccf_operator.domain.backups.plan import BackupPlan, BackupView
 from ccf_operator.domain.observation import ContainerView, PodView
-from unit.domain.given import START, at, ended_container, pod, record, spec, volume
+from support.domain.given import START, at, ended_container, pod, record, spec, volume
 
 NAMES = ("n0", "n1", "n2")
 WANTED = CCFBackupSpec.model_validate(

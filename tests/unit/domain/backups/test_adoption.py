@@ -23,8 +23,8 @@ from ccf_operator.domain.observation import PodView, VolumeSnapshotView
 from ccf_operator.model import labels
 from ccf_operator.model.backup_names import backup_name
 from ccf_operator.model.txid import TxID
+from support.domain.given import START, at
 from unit.domain.backups.given import WANTED, backup_pod, condition, decide, network
-from unit.domain.given import START, at
 
 LAST_WEEK = START - timedelta(days=7)
 NAME = backup_name("nightly", LAST_WEEK)

@@ -18,8 +18,8 @@ from ccf_operator.domain.backups.plan import BackupPlan, StartCopier
 from ccf_operator.domain.backups.sources import recovery_seqno
 from ccf_operator.domain.observation import ContainerView
 from ccf_operator.model.txid import TxID
+from support.domain.given import START, at, spec
 from unit.domain.backups.given import backup_pod, condition, decide, network, serving
-from unit.domain.given import START, at, spec
 
 
 @pytest.mark.parametrize(("primary", "beside"), [("n0", "n1"), ("n1", "n0")])

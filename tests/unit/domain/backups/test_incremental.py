@@ -6,7 +6,7 @@ import pytest
 
 from ccf_operator.api.backup import CCFBackupSpec
 from ccf_operator.domain.backups.records import trusted_manifest
-from unit.domain.backups.given_schedule import COPY, backup, hour
+from support.domain.backups.given_schedule import COPY, backup, hour
 
 ELSEWHERE = {"persistentVolumeClaim": {"claimName": "elsewhere"}}
 WANTED = CCFBackupSpec.model_validate(COPY)

@@ -12,7 +12,7 @@ from ccf_operator.contract.backup_report import Failure
 from ccf_operator.domain.backups.conditions import set_incomplete
 from ccf_operator.domain.backups.schedule_metrics import DEADLINE, FAILING, LAST_SUCCESS, SUSPENDED, measure_schedule
 from ccf_operator.domain.backups.schedules import decide_schedule
-from unit.domain.backups.given_schedule import NOON, backup, failed, hour, name_at, pending, state, view
+from support.domain.backups.given_schedule import NOON, backup, failed, hour, name_at, pending, state, view
 
 MINUTE = timedelta(minutes=1)
 UNREADABLE = VerificationStatus(failures=1, problem="NoBucket: The bucket does not exist.", ended_at=hour(11.5))

@@ -10,7 +10,7 @@ from ccf_operator.api.backup import SnapshotSource
 from ccf_operator.domain.backups.expiry import FAILED_KEPT
 from ccf_operator.domain.backups.records import newest
 from ccf_operator.domain.backups.schedules import decide_schedule, record_refusal
-from unit.domain.backups.given_schedule import NOON, backup, failed, hour, name_at, pending, state, view
+from support.domain.backups.given_schedule import NOON, backup, failed, hour, name_at, pending, state, view
 
 
 def test_one_backup_is_created_for_each_time():

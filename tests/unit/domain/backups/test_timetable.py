@@ -11,7 +11,7 @@ import pytest
 from ccf_operator.api.backup_schedule import CRON_PATTERN
 from ccf_operator.domain.backups.timetable import InvalidTimetable, parse_timetable
 from ccf_operator.model.backup_names import backup_name, scheduled_time
-from pages import ROOT
+from support.docs.pages import ROOT
 
 
 def at(text):

@@ -11,8 +11,8 @@ from ccf_operator.contract.backup_report import BackupReport, Failure, dump_repo
 from ccf_operator.domain.backups.lifecycle import backup_events, record_refusal
 from ccf_operator.domain.backups.plan import BackupPlan, StartVerifier
 from ccf_operator.model.txid import TxID
+from support.domain.given import at
 from unit.domain.backups.given import WANTED, backup_pod, condition, decide, network
-from unit.domain.given import at
 
 WEEK = 7 * 86400
 INTACT = BackupReport(TxID(2, 90), 1, "key", manifest_digest="as made", bytes=100, verified=True)

@@ -6,8 +6,8 @@ from ccf_operator.api.backup import CCFBackupStatus, ScheduleRef
 from ccf_operator.domain.backups.conditions import set_complete, set_verified
 from ccf_operator.domain.backups.records import BackupRecord, verification_results
 from ccf_operator.model.txid import TxID
+from support.domain.given import START
 from unit.domain.backups.given import WANTED
-from unit.domain.given import START
 
 
 def record(name, seqno, result, schedule="hourly"):

@@ -11,8 +11,8 @@ from ccf_operator.domain.backups.lifecycle import record_refusal
 from ccf_operator.domain.backups.plan import BackupPlan, StartVerifier, TakeSnapshot
 from ccf_operator.domain.observation import VolumeSnapshotView
 from ccf_operator.model.txid import TxID
+from support.domain.given import at, spec
 from unit.domain.backups.given import backup_pod, condition, decide, network
-from unit.domain.given import at, spec
 
 TO_SNAPSHOT = CCFBackupSpec.model_validate({"network": "bank", "destination": {"volumeSnapshot": {}}})
 REQUESTED = VolumeSnapshotView("first", "of the snapshot", backup_uid="uid")

@@ -15,7 +15,7 @@ from ccf_operator.domain.observation import ContainerView, PersistentVolumeView,
 from ccf_operator.domain.steps.records import update_claims
 from ccf_operator.model import names
 from ccf_operator.model.labels import ROLE, Role
-from unit.domain.given import (
+from support.domain.given import (
     UID,
     attempt,
     candidate,

@@ -22,7 +22,7 @@ from ccf_operator.domain.observation import ClaimView, PersistentVolumeView
 from ccf_operator.domain.presentation.message import Message, Step, for_members
 from ccf_operator.domain.presentation.phase_summary import add_deletion_advice
 from ccf_operator.model import labels
-from unit.domain.given import (
+from support.domain.given import (
     START,
     attempt,
     candidate,

@@ -13,7 +13,7 @@ from ccf_operator.domain.observation import RefusedEffect
 from ccf_operator.domain.presentation.volume_summary import summarize_expansion
 from ccf_operator.domain.spec_digests import storage_digest
 from ccf_operator.domain.steps.records import update_node_and_claim_records
-from unit.domain.given import START, attempt, claim, context, record, spec, status, terminated, volume
+from support.domain.given import START, attempt, claim, context, record, spec, status, terminated, volume
 
 GROWS = ExpandClaim("v-a", "uid-v-a", "20Gi")
 

@@ -8,7 +8,7 @@ from ccf_operator.api.deletion_status import DeletionReason, ReportedDeletion
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleSource
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.cluster.deletions import may_be_going
-from unit.domain.given import START, claim, observation, pod, record, status
+from support.domain.given import START, claim, observation, pod, record, status
 
 REFUSED = Obstacle(
     source=ObstacleSource.API_SERVER, object="Pod a", reason="NamespaceTerminating", message="forbidden", since=START

@@ -10,7 +10,7 @@ from ccf_operator.domain.cluster.owner_references import known_network_uids, mis
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import CreateNode, DeletePod, Effect, SetOwnerReference
 from ccf_operator.model import labels
-from unit.domain.given import START, UID, claim, configuration, context, observation, pod, record, status
+from support.domain.given import START, UID, claim, configuration, context, observation, pod, record, status
 
 OWNED = pod("a")
 OWNERLESS = pod("b", has_controller=False)

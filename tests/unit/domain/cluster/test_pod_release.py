@@ -10,7 +10,7 @@ from ccf_operator.domain.effects import ReleasePod
 from ccf_operator.domain.nodes.records import pod_changes
 from ccf_operator.domain.observation import PersistentVolumeView, PodView
 from ccf_operator.model import labels, names
-from unit.domain.given import (
+from support.domain.given import (
     at,
     claim,
     context,

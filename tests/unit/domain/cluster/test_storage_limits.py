@@ -6,7 +6,7 @@ import pytest
 
 from ccf_operator.domain.cluster.storage_limits import storage_status
 from ccf_operator.domain.presentation.volume_summary import summarize_expansion
-from unit.domain.given import claim, context, record, spec, status, terminated
+from support.domain.given import claim, context, record, spec, status, terminated
 
 TEN = {"requested": "10Gi", "capacity": "10Gi", "access_modes": ("ReadWriteOnce",)}
 PENDING = {"requested": "20Ti", "capacity": "", "phase": "Pending", "volume_name": None}

@@ -7,7 +7,7 @@ import pytest
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.cluster.claims import find_unused_claims
 from ccf_operator.model.labels import VOLUME_ANNOTATION
-from unit.domain.given import attempt, claim, context, record, spec, status, terminated, volume
+from support.domain.given import attempt, claim, context, record, spec, status, terminated, volume
 
 
 def unused(*, nodes: int = 1, going: bool = False, joiner: dict[str, Any] | None = None, **of: Any) -> list[str]:

@@ -30,7 +30,7 @@ from ccf_operator.domain.governance.certificates import (
 )
 from ccf_operator.domain.presentation.conditions import updated_conditions
 from ccf_operator.domain.steps.records import update_records
-from unit.domain.given import (
+from support.domain.given import (
     NEW,
     START,
     answers,

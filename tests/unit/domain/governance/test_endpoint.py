@@ -13,8 +13,8 @@ from ccf_operator.api.service_status import QuorumStatus, Verdict
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.governance.endpoint import governance_label_changes, service_for_members
 from ccf_operator.model import labels
-from unit.domain import given
-from unit.domain.given import NEW, OLD, START
+from support.domain import given
+from support.domain.given import NEW, OLD, START
 
 
 def recovering(phase=AttemptPhase.AWAITING_MEMBERS, **fields):

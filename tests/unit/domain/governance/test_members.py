@@ -17,8 +17,8 @@ from ccf_operator.domain.governance.members import SHOWN, governance_target, upd
 from ccf_operator.domain.observation import MemberFiles, Observation, OperatorMemberView, ShareReport
 from ccf_operator.domain.quorum.service import view_service
 from ccf_operator.model.identity import key_fingerprint
-from members import generate_operator_member
-from unit.domain.given import (
+from support.consortium.members import generate_operator_member
+from support.domain.given import (
     NEW,
     OLD,
     answers,

@@ -33,8 +33,8 @@ from ccf_operator.domain.presentation.conditions import updated_conditions
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery.recovered_network import recovering_view
 from ccf_operator.domain.steps.scaling import ensure_nodes
-from unit.domain import given
-from unit.domain.given import (
+from support.domain import given
+from support.domain.given import (
     NEW,
     OLD,
     answers,

@@ -5,7 +5,7 @@ import pytest
 from ccf_operator.api.governance_status import SharesStatus
 from ccf_operator.domain.governance.shares import update_shares
 from ccf_operator.domain.observation import ShareReport
-from unit.domain.given import NEW, at
+from support.domain.given import NEW, at
 
 NAMES = {"a" * 64: "alice", "b" * 64: "bob", "c" * 64: "carol"}
 

@@ -15,7 +15,7 @@ from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import CreateSnapshot
 from ccf_operator.domain.governance.snapshots import is_snapshot_due, is_snapshot_wanted
 from ccf_operator.domain.nodes.new_records import new_node, new_volume
-from unit.domain.given import (
+from support.domain.given import (
     OLD,
     START,
     at,

@@ -13,7 +13,7 @@ from ccf_operator.domain.membership.abandoned_rows import ROWS_WORTH_A_VOTE, aba
 from ccf_operator.domain.presentation.service_summary import ask_to_remove_rows
 from ccf_operator.domain.steps.scaling import ensure_nodes
 from ccf_operator.model import names
-from unit.domain.given import UID, configuration, context, node_id, quorum, record, status, terminated, view
+from support.domain.given import UID, configuration, context, node_id, quorum, record, status, terminated, view
 
 NEXT_NODE = 20
 

@@ -26,7 +26,7 @@ from ccf_operator.domain.status_repair.rebuild_status import records_from_pods
 from ccf_operator.domain.steps.joiners import plan_joiners
 from ccf_operator.domain.steps.scaling import ensure_nodes
 from ccf_operator.model import labels
-from unit.domain.given import (
+from support.domain.given import (
     START,
     UID,
     answers,

@@ -16,7 +16,7 @@ from ccf_operator.domain.membership.first_node import identified_service
 from ccf_operator.domain.nodes.pod_progress import UNTIL_IT_RUNS
 from ccf_operator.domain.observation import ClaimView, ContainerView
 from ccf_operator.domain.steps.first_node import plan_first_node, retry_first_node
-from unit.domain.given import (
+from support.domain.given import (
     NEW,
     OLD,
     answers,

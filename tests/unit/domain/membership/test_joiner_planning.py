@@ -12,7 +12,7 @@ from ccf_operator.domain.membership.joiner_planning import PLACING, WantedJoiner
 from ccf_operator.domain.spec_digests import storage_digest
 from ccf_operator.domain.steps.joiners import plan_joiners
 from ccf_operator.domain.volumes.reuse import free_volumes
-from unit.domain.given import (
+from support.domain.given import (
     at,
     attempt,
     candidate,

@@ -25,7 +25,7 @@ from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.spec_digests import pod_spec_digest
 from ccf_operator.domain.steps.joiners import stop_failed_joiners
 from ccf_operator.domain.steps.scaling import ensure_nodes
-from unit.domain.given import (
+from support.domain.given import (
     OLD,
     START,
     answers,

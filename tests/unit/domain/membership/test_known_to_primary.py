@@ -24,7 +24,7 @@ from ccf_operator.domain.membership.known_to_primary import (
 from ccf_operator.domain.observation import NamesView, Resolution
 from ccf_operator.domain.steps.joiners import update_joined, update_unknown_joiner
 from ccf_operator.domain.steps.service import update_serving
-from unit.domain.given import (
+from support.domain.given import (
     answers,
     at,
     config,

@@ -22,7 +22,7 @@ from ccf_operator.domain.observation import ContainerView, PodView, ReadProgress
 from ccf_operator.domain.volumes.snapshots import LARGE_LEDGER, least_snapshot_of_candidates
 from ccf_operator.model import labels, names
 from ccf_operator.model.txid import TxID
-from unit.domain.given import (
+from support.domain.given import (
     NEW,
     OLD,
     START,

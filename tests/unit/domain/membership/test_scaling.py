@@ -14,7 +14,7 @@ from ccf_operator.domain.membership.reconfiguration import next_change
 from ccf_operator.domain.membership.scaling import MembershipChanges, current_membership
 from ccf_operator.domain.quorum.unheard_by_primary import UNHEARD_MS
 from ccf_operator.domain.steps.scaling import ensure_nodes
-from unit.domain.given import (
+from support.domain.given import (
     answers,
     at,
     config,

@@ -7,7 +7,7 @@ import pytest
 from ccf_operator.api.node_status import StopReason
 from ccf_operator.api.service_status import Participation, QuorumStatus
 from ccf_operator.domain.membership.trust_objections import TrustObjection, trust_objection
-from unit.domain.given import START, quorum_without, record, status, terminated
+from support.domain.given import START, quorum_without, record, status, terminated
 
 HEALTHY = QuorumStatus()
 

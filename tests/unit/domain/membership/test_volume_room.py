@@ -17,7 +17,7 @@ from ccf_operator.domain.steps.records import update_records
 from ccf_operator.domain.volumes.disk_space import known_ledger_bytes
 from ccf_operator.domain.volumes.reuse import free_volumes
 from ccf_operator.domain.volumes.room import missing_room
-from unit.domain.given import (
+from support.domain.given import (
     NEW,
     OLD,
     START,

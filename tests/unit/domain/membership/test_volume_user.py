@@ -7,7 +7,7 @@ import pytest
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.membership.volume_user import with_volume_user
 from ccf_operator.domain.observation import Observation
-from unit.domain.given import configuration, observation, pod, quorum, record, spec, status
+from support.domain.given import configuration, observation, pod, quorum, record, spec, status
 
 
 def observation_with(*, recorded: int | None, a: int | None, b: int | None = None, leads: bool = True) -> Observation:

@@ -13,7 +13,7 @@ from ccf_operator.domain.effects import Effect
 from ccf_operator.domain.observation import ContainerView, PodView
 from ccf_operator.domain.volumes.scrubbing import scrub_changes
 from ccf_operator.model import labels, names
-from unit.domain.given import (
+from support.domain.given import (
     START,
     at,
     claim,

@@ -7,7 +7,7 @@ from typing import Any
 from ccf_operator.domain.effects import DeletePod
 from ccf_operator.domain.observation import ContainerView, PodView
 from ccf_operator.model import labels, names
-from unit.domain.given import at, pod
+from support.domain.given import at, pod
 from unit.domain.nodes.scrubbed_network import HOUR
 
 POD = names.spare_scrubber("v-s", 0)

@@ -10,7 +10,7 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.decide import Plan, decide
 from ccf_operator.domain.observation import ContainerView
-from unit.domain.given import (
+from support.domain.given import (
     START,
     attempt,
     candidate,

@@ -1,7 +1,7 @@
 from __future__ import annotations
 
 from ccf_operator.domain.steps.node_records import update_state
-from unit.domain.given import context, ended_container, pod, record, status
+from support.domain.given import context, ended_container, pod, record, status
 
 DISRUPTION_REASON = "PreemptionByScheduler"
 

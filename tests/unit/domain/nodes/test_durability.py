@@ -13,7 +13,7 @@ from ccf_operator.domain.presentation.durability_summary import summarize_durabi
 from ccf_operator.domain.presentation.measurements import measure
 from ccf_operator.domain.recovery.data_loss.assessment import why_writes_may_be_lost
 from ccf_operator.domain.recovery.data_loss.findings import DiskDoubt
-from unit.domain import given
+from support.domain import given
 
 PERIODIC, PLANNED = NodeDurability(mode="Periodic"), NodeDurability(mode="Synchronous")
 VERIFIED = NodeDurability(mode="Synchronous", state="Working", latency_ms=2)

@@ -16,7 +16,7 @@ from ccf_operator.domain.observation import ContainerView, PodView, ProbeOutput
 from ccf_operator.domain.spec_digests import probe_digest
 from ccf_operator.domain.steps.records import update_image_records
 from ccf_operator.model import labels, names
-from unit.domain.given import (
+from support.domain.given import (
     START,
     at,
     attempt,

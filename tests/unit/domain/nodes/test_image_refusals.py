@@ -15,7 +15,7 @@ from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.nodes.image_refusals import candidate_refusal, first_node_refusal, joiner_refusal
 from ccf_operator.domain.nodes.new_records import new_node
 from ccf_operator.domain.steps.status_repair import reset_status
-from unit.domain.given import (
+from support.domain.given import (
     START,
     attempt,
     candidate,

@@ -10,7 +10,7 @@ from ccf_operator.api.node_status import NodeRecord, TerminationEvidence
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import ApplyNetworkPolicy
 from ccf_operator.domain.nodes.join_interface import endpoints_to_close, port_to_join_through, wanted_network_policy
-from unit.domain.given import START, configuration, observation, pod, quorum, record, status, terminated
+from support.domain.given import START, configuration, observation, pod, quorum, record, status, terminated
 
 NEW = record("new", join_port=8444)
 

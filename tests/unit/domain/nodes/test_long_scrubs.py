@@ -13,9 +13,9 @@ from ccf_operator.domain.recovery.fencing import history_for_candidate
 from ccf_operator.domain.steps.service import update_ledger_checks
 from ccf_operator.model.labels import WHOLE_SCRUB
 from ccf_operator.render.helper_pods import scrubber_pod
-from unit.domain.given import at, attempt, candidate, spec, terminated
+from support.domain.given import at, attempt, candidate, spec, terminated
+from support.specs import orders
 from unit.domain.nodes.scrubbed_network import HOUR, NODES, changes, check, context_with, network, scrubber
-from unit.render import orders
 
 LOG = '"event": "surveying", "file": "ledger_7-9.committed", "done": 5, "total": 90}\n'
 

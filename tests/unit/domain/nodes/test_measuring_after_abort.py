@@ -9,7 +9,7 @@ import pytest
 from ccf_operator.api.service_status import QuorumStatus
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.domain.effects import ScrubSpareVolume
-from unit.domain.given import START, configuration, record, terminated, volume
+from support.domain.given import START, configuration, record, terminated, volume
 from unit.domain.nodes.scrubbed_network import NODES, changes, check, network
 from unit.domain.nodes.spare_scrubber import DELETE_SCRUBBER, spare_scrubber
 

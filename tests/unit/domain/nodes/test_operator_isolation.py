@@ -4,7 +4,7 @@ import pytest
 
 from ccf_operator.domain.nodes.operator_isolation import describe_isolation, is_isolated, reaches_nobody
 from ccf_operator.domain.observation import OperatorView
-from unit.domain.given import at
+from support.domain.given import at
 
 
 @pytest.mark.parametrize(

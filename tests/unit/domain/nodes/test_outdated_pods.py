@@ -8,7 +8,7 @@ from ccf_operator.api.node_status import PodState
 from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec, is_claim_unbound
 from ccf_operator.domain.observation import ContainerView, Terminated
 from ccf_operator.domain.spec_digests import pod_spec_digest, storage_digest
-from unit.domain.given import claim, context, ended_container, pod, record, spec, status, terminated, volume
+from support.domain.given import claim, context, ended_container, pod, record, spec, status, terminated, volume
 
 NOT_STARTED: dict[str, Any] = {"ccf": ContainerView(), "stage": ContainerView(), "images": {"ccf": "ccf:7"}}
 DONE = ContainerView(terminated=Terminated(0))

@@ -16,7 +16,7 @@ from ccf_operator.domain.presentation.service_summary import nodes_silent
 from ccf_operator.domain.quorum.service import RECENT_ACK_MS
 from ccf_operator.domain.steps.scaling import ensure_nodes
 from ccf_operator.model import names
-from unit.domain.given import UID, configuration, context, node_id, quorum, record, spec, status, terminated, view
+from support.domain.given import UID, configuration, context, node_id, quorum, record, spec, status, terminated, view
 
 NEXT_NODE = 20
 LOST = names.node_name("bank", UID, 3)

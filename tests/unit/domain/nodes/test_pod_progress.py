@@ -15,7 +15,7 @@ from ccf_operator.domain.nodes.pod_progress import (
 )
 from ccf_operator.domain.observation import ContainerView, PodView, ReadProgress, Terminated
 from ccf_operator.domain.steps.node_records import update_progress
-from unit.domain.given import at, ended_container, pod, record
+from support.domain.given import at, ended_container, pod, record
 
 NOT_STARTED = ContainerView()
 INITIALIZING = ContainerView(waiting_reason="PodInitializing")

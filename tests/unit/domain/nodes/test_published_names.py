@@ -17,8 +17,8 @@ from ccf_operator.domain.presentation.network_advice import check_node_names
 from ccf_operator.domain.spec_digests import revision_digest
 from ccf_operator.domain.steps.joiners import plan_joiners
 from ccf_operator.model import names
-from unit.domain import given
-from unit.domain.given import START, record, spec, status, terminated
+from support.domain import given
+from support.domain.given import START, record, spec, status, terminated
 
 HOST = "j.bank-nodes.default.new.test"
 LONGEST = ".".join(["a" * 63, "b" * (names.MAX_DNS_SUFFIX - 64)])

@@ -26,7 +26,7 @@ from ccf_operator.domain.quorum.traffic import nodes_for_clients
 from ccf_operator.domain.spec_digests import pod_spec_digest
 from ccf_operator.domain.steps.records import update_records
 from ccf_operator.model import labels
-from unit.domain.given import (
+from support.domain.given import (
     NEW,
     answers,
     at,

@@ -21,7 +21,7 @@ from ccf_operator.domain.volumes.scrub_results import removed_generations
 from ccf_operator.domain.volumes.scrubbing import scrub_changes
 from ccf_operator.model import labels
 from ccf_operator.model.txid import TxID
-from unit.domain.given import (
+from support.domain.given import (
     START,
     at,
     attempt,

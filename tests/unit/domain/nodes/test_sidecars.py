@@ -4,7 +4,6 @@ import json
 
 import pytest
 
-from additions import TOKEN
 from ccf_operator.domain.effects import LabelPod, StopSidecars
 from ccf_operator.domain.nodes.sidecars import services_ignore_readiness, sidecar_changes
 from ccf_operator.domain.nodes.termination import prove_node_termination
@@ -12,7 +11,8 @@ from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.obstacles.sources import find_obstacles
 from ccf_operator.kube.parsing import pod_view
 from ccf_operator.model import labels
-from unit.domain import given
+from support.domain import given
+from support.specs.additions import TOKEN
 
 RUNNING, EXITED = ContainerView(running=True, ready=True), given.ended_container()
 

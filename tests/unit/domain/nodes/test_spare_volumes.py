@@ -19,7 +19,7 @@ from ccf_operator.domain.volumes.ledgers import damaged_spare_volumes
 from ccf_operator.domain.volumes.scrubbing import scrub_changes
 from ccf_operator.domain.volumes.snapshots import least_snapshot_of_candidates
 from ccf_operator.model.txid import TxID
-from unit.domain.given import at, attempt, configuration, pod, record, volume
+from support.domain.given import at, attempt, configuration, pod, record, volume
 from unit.domain.nodes.scrubbed_network import HOUR, NODES, changes, check, context_with, network, report
 from unit.domain.nodes.spare_scrubber import DELETE_SCRUBBER, spare_scrubber
 

@@ -13,7 +13,7 @@ from ccf_operator.domain.nodes.termination import (
     prove_pod_termination,
 )
 from ccf_operator.domain.observation import ContainerView, MachineView, PodView, Terminated
-from unit.domain.given import START, at, ended_container, host_record, machine, pod, record
+from support.domain.given import START, at, ended_container, host_record, machine, pod, record
 
 WAITING = ContainerView(waiting_reason="PodInitializing")
 DONE = ContainerView(terminated=Terminated(0))

@@ -16,7 +16,7 @@ from ccf_operator.domain.nodes.unreported import (
 )
 from ccf_operator.domain.observation import ContainerView, PodView, Terminated
 from ccf_operator.domain.presentation.machine_advice import advise_on_unreported
-from unit.domain.given import (
+from support.domain.given import (
     START,
     answers,
     config,

@@ -19,7 +19,7 @@ from ccf_operator.domain.nodes.unresponsive import (
 )
 from ccf_operator.domain.observation import ContainerView, PodView
 from ccf_operator.domain.steps.records import update_records
-from unit.domain.given import answers, at, context, ended_container, machine, pending, pod, record, status
+from support.domain.given import answers, at, context, ended_container, machine, pending, pod, record, status
 
 REPORT_DELAY = REPORTED_AFTER.total_seconds()
 TIMED_OUT = NodeAnswers(silence=ConnectionFailure(UnresponsiveCause.TIMED_OUT, "connection timed out"))

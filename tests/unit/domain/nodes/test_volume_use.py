@@ -9,7 +9,7 @@ from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.obstacles.sources import find_obstacles
 from ccf_operator.domain.presentation.volume_summary import summarize_filling
 from ccf_operator.domain.volumes.disk_space import transactions_left, volume_use
-from unit.domain.given import START, claim, configuration, context, record, status, terminated, volume
+from support.domain.given import START, claim, configuration, context, record, status, terminated, volume
 
 
 def check(free: int | None, **fields: Any) -> LedgerCheck:

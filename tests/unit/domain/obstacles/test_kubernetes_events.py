@@ -7,7 +7,7 @@ import pytest
 
 from ccf_operator.domain.observation import ContainerView, EventView, Terminated
 from ccf_operator.domain.obstacles.kubernetes_events import EVENT_EXPIRY, REPORT_DELAY, claim_problems, pod_problems
-from unit.domain import given
+from support.domain import given
 
 WAITS = ContainerView(waiting_reason="PodInitializing")
 ATTACHING: dict[str, Any] = {"stage": ContainerView(), "ccf": WAITS, "ip": None, "phase": "Pending"}

@@ -23,7 +23,7 @@ from ccf_operator.domain.observation import ContainerView, EventView, NamesView,
 from ccf_operator.domain.obstacles.sources import find_obstacles
 from ccf_operator.domain.presentation.obstacle_advice import step_for
 from ccf_operator.model.labels import VOLUME
-from unit.domain import given
+from support.domain import given
 
 PULL_BACKOFF = ContainerView(waiting_reason="ImagePullBackOff", waiting_message='Back-off pulling image "x"')
 

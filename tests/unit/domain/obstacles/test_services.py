@@ -15,7 +15,7 @@ from ccf_operator.domain.observation import EventView, RefusedEffect
 from ccf_operator.domain.obstacles.sources import find_obstacles, refusal_events
 from ccf_operator.kube.parsing import service_view
 from ccf_operator.model.names import NetworkRef
-from unit.domain import given
+from support.domain import given
 from unit.domain.presentation.running_network import conditions, running
 
 EXPOSED = given.spec(services={key: {"type": "LoadBalancer"} for key in ("client", "governance", "primary")})

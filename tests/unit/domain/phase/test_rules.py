@@ -9,7 +9,7 @@ from ccf_operator.api.status import Phase
 from ccf_operator.domain.phase.facts import Facts
 from ccf_operator.domain.phase.rules import OUTCOMES, RULES, Rule, decide_phase
 from ccf_operator.domain.presentation.reasons import MEANINGS
-from unit.domain.given import OLD, attempt, context, record, recovered, status
+from support.domain.given import OLD, attempt, context, record, recovered, status
 
 
 def test_the_rules_produce_exactly_the_documented_phases_and_reasons() -> None:

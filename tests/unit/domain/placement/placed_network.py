@@ -10,7 +10,7 @@ from typing import Any
 from ccf_operator.api.service_status import QuorumStatus, Verdict
 from ccf_operator.domain.observation import HostView
 from ccf_operator.model.labels import ZONE
-from unit.domain import given
+from support.domain import given
 
 NAMES = "pqrstuvwx"
 """The names of the CCF nodes. The first is the primary."""

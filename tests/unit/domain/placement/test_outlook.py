@@ -13,7 +13,7 @@ from ccf_operator.domain.presentation.measurements import measure
 from ccf_operator.domain.presentation.placement_summary import summarize_placement
 from ccf_operator.domain.steps.placement import report_survival
 from ccf_operator.model.labels import ZONE
-from unit.domain.given import at, attempt, service, terminated
+from support.domain.given import at, attempt, service, terminated
 from unit.domain.placement.placed_network import placed
 
 SHARED = {"pods": {"hostSpread": "Preferred"}}

@@ -14,10 +14,10 @@ from ccf_operator.controller.network_object import status_of
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.rollout.rebalancing import MAX_FAILURES, updated_placement
 from ccf_operator.domain.steps.scaling import scale_and_replace_nodes
-from unit.domain import given
-from unit.domain.given import at, host_record, record_with_image, view
+from support.domain import given
+from support.domain.given import at, host_record, record_with_image, view
+from support.releases.released import read
 from unit.domain.placement.placed_network import cluster, placed
-from unit.releases.released import read
 
 NEW_NETWORK = PlacementStatus(rebalances_by_default=True)
 MOVING = PlacementStatus(rebalances_by_default=True, move=NodeMove(node="q", domain="Zone", started_at=at(1)))

@@ -8,7 +8,7 @@ from ccf_operator.api.service_status import QuorumStatus, Verdict
 from ccf_operator.api.status import Condition, NetworkStatus, Phase
 from ccf_operator.domain.cluster.deletions import find_deletion
 from ccf_operator.domain.presentation.conditions import updated_conditions
-from unit.domain.given import (
+from support.domain.given import (
     configuration,
     context,
     record,

@@ -10,7 +10,7 @@ from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.site_status import SiteRole, SiteStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation.measurements import measure
-from unit.simulation import scenarios
+from model.steps import scenarios
 
 OUTAGE, MISSING = "ccf_network_outage", "ccf_network_nodes_missing"
 

@@ -9,7 +9,7 @@ from ccf_operator.api.service_status import Configuration, QuorumStatus, Service
 from ccf_operator.api.status import Condition, NetworkStatus, Phase
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.domain.presentation.conditions import updated_conditions
-from unit.domain.given import (
+from support.domain.given import (
     at,
     attempt,
     claim,

@@ -10,7 +10,7 @@ from ccf_operator.api.node_status import Command, Fallback, LedgerHistory
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.domain.presentation.fallbacks import describe_fallbacks, fallback_of
-from unit.domain.given import (
+from support.domain.given import (
     OLD,
     START,
     attempt,

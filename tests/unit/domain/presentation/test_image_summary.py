@@ -5,7 +5,7 @@ import pytest
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import CCFStatus
 from ccf_operator.domain.presentation.image_summary import summarize_ccf
-from unit.domain.given import START, context, record, spec, status
+from support.domain.given import START, context, record, spec, status
 
 ENDED = record("c", image="old", ccf_version="ccf-6.0.28", ended={"evidence": "ContainerTerminated", "at": START})
 

@@ -10,7 +10,7 @@ from ccf_operator.domain.presentation.member_instructions import (
 )
 from ccf_operator.domain.presentation.message import optional
 from ccf_operator.model.command_lines import NetworkCommands
-from unit.domain.given import NEW
+from support.domain.given import NEW
 
 COMMANDS = NetworkCommands("bank", "prod")
 ID = "3f2a91bc" + "0" * 56

@@ -11,7 +11,7 @@ from ccf_operator.domain.presentation.message import (
     for_person,
     optional,
 )
-from unit.domain.given import context, status
+from support.domain.given import context, status
 
 
 def test_each_command_stands_alone_on_its_line() -> None:

@@ -11,7 +11,7 @@ from ccf_operator.domain.decide import decide
 from ccf_operator.domain.observation import NamesView, Resolution
 from ccf_operator.domain.presentation.message import optional
 from ccf_operator.domain.presentation.network_advice import check_node_names
-from unit.domain.given import at, configuration, context, observation, pending, quorum, record, service, status
+from support.domain.given import at, configuration, context, observation, pending, quorum, record, service, status
 
 HOST = "a.bank-nodes.default.svc.cluster.local"
 

@@ -6,7 +6,7 @@ import pytest
 
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleSource
 from ccf_operator.domain.presentation.obstacle_advice import ADVICE, step_for
-from unit.domain.given import START
+from support.domain.given import START
 
 
 def advice_for(source: ObstacleSource, reason: str, message: str, about: str = "Pod bank-3") -> str:

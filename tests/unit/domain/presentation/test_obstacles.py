@@ -9,8 +9,8 @@ from ccf_operator.api.obstacle_status import Obstacle, ObstacleSource
 from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
 from ccf_operator.domain.obstacles import tracking
 from ccf_operator.domain.presentation import obstacles
-from unit.domain import given
-from unit.domain.given import at
+from support.domain import given
+from support.domain.given import at
 
 API, SCHEDULER, KUBELET = ObstacleSource.API_SERVER, ObstacleSource.SCHEDULER, ObstacleSource.KUBELET
 

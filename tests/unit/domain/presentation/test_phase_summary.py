@@ -20,7 +20,7 @@ from ccf_operator.domain.phase.rules import keeps_last_phase
 from ccf_operator.domain.presentation.reasons import MEANINGS, Health, health_of
 from ccf_operator.domain.quorum.service import view_service
 from ccf_operator.model import labels
-from unit.domain.given import (
+from support.domain.given import (
     NEW,
     OLD,
     UID,

@@ -7,8 +7,8 @@ import pytest
 from ccf_operator.api.status import JoinFailures, RefusedAttestation
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.observation import ProbeOutput
+from support.domain.given import at, configuration, observation, pending, quorum, record, service, status, terminated
 from unit.ccf.logged_attestation import CPUID, line
-from unit.domain.given import at, configuration, observation, pending, quorum, record, service, status, terminated
 
 REFUSAL = """An error occurred while joining the network: 500 INTERNAL_SERVER_ERROR  \
 '{"error":{"code":"InvalidQuote","message":"Unknown quote verification error"}}'"""

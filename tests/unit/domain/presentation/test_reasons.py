@@ -8,7 +8,7 @@ from ccf_operator.api.reasons import Reason
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.presentation.reasons import MEANINGS, Health
 from ccf_operator.domain.recovery.awaited_steps import AwaitedStep
-from unit.domain.given import attempt
+from support.domain.given import attempt
 
 
 def test_every_reason_has_one_meaning_in_each_of_its_phases() -> None:

@@ -24,7 +24,7 @@ from ccf_operator.domain.presentation.message import optional
 from ccf_operator.domain.presentation.network_advice import check_operator_network
 from ccf_operator.domain.quorum.service import view_service
 from ccf_operator.model import labels
-from unit.domain.given import (
+from support.domain.given import (
     NEW,
     OLD,
     answers,

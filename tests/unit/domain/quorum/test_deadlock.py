@@ -13,7 +13,7 @@ from ccf_operator.controller.observe.node_poller import FRESH_SECONDS, NODE_POLL
 from ccf_operator.domain.presentation.silent_nodes_advice import advise_on_suspected_loss
 from ccf_operator.domain.quorum.quorum_loss import Deadlock
 from ccf_operator.domain.quorum.survivors import SETTLE_TIME, judge_deadlock
-from unit.domain.given import (
+from support.domain.given import (
     NEW,
     answers,
     at,

@@ -9,7 +9,7 @@ from ccf_operator.domain.effects import ApplyRecoveryBudget, ApplyTrustedBudget,
 from ccf_operator.domain.nodes.records import label_changes
 from ccf_operator.domain.quorum.disruption_budgets import budget_changes, min_available
 from ccf_operator.model import labels
-from unit.domain.given import (
+from support.domain.given import (
     answers,
     attempt,
     candidate,

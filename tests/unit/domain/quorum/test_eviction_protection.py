@@ -14,7 +14,7 @@ from ccf_operator.domain.presentation.eviction_summary import summarize_eviction
 from ccf_operator.domain.presentation.obstacle_advice import step_for
 from ccf_operator.domain.quorum.disruption_budgets import budget_changes
 from ccf_operator.model import labels
-from unit.domain import given
+from support.domain import given
 
 
 def refused(effect):

@@ -7,8 +7,8 @@ import pytest
 from ccf_operator.api.node_status import Backfill, StopReason
 from ccf_operator.domain.quorum.primary_endpoint import primary_label_changes
 from ccf_operator.model import labels
-from unit.domain import given
-from unit.domain.given import NEW, OLD
+from support.domain import given
+from support.domain.given import NEW, OLD
 
 HEALTHY = given.quorum("a", "b", "c")
 ALONE = given.quorum("a", members="abc")

@@ -13,7 +13,7 @@ from ccf_operator.domain.quorum.service import (
     updated_service,
 )
 from ccf_operator.domain.volumes.lineage import updated_volumes
-from unit.domain.given import (
+from support.domain.given import (
     NEW,
     OLD,
     answers,

@@ -12,7 +12,7 @@ from ccf_operator.domain.governance.endpoint import governance_label_changes
 from ccf_operator.domain.quorum.traffic import nodes_for_clients
 from ccf_operator.domain.requeue import EAGER, STEADY, requeue_after
 from ccf_operator.model import labels
-from unit.domain import given
+from support.domain import given
 
 COMPLETE = given.quorum("a", "b", "c")["c"]
 NOTHING = NodeAnswers(awaited=True)

@@ -18,7 +18,7 @@ from ccf_operator.domain.observation import SyncReport
 from ccf_operator.domain.quorum.unheard_by_primary import nodes_unheard_by_primary
 from ccf_operator.domain.quorum.verdict import judge_quorum, judge_service_loss
 from ccf_operator.domain.steps.service import update_quorum_records
-from unit.domain.given import (
+from support.domain.given import (
     answers,
     at,
     config,

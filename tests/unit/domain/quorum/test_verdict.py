@@ -9,7 +9,7 @@ from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import PublishEvent
 from ccf_operator.domain.quorum.verdict import judge_quorum, judge_service_loss, verdict_events
-from unit.domain.given import (
+from support.domain.given import (
     answers,
     at,
     config,

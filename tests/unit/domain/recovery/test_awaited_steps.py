@@ -13,7 +13,7 @@ from ccf_operator.domain.recovery.awaited_steps import (
     awaited_step,
     decryption_progress,
 )
-from unit.domain.given import NEW, context, quorum, record, status, view
+from support.domain.given import NEW, context, quorum, record, status, view
 
 WAITING = "WaitingForRecoveryShares"
 

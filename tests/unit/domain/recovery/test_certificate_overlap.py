@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.domain.quorum.service import is_overlap_over
-from unit.domain.given import at, context, service, spec, status
+from support.domain.given import at, context, service, spec, status
 
 
 def is_over(after: float, overlap: str | None, **fields: Any) -> bool:

@@ -17,7 +17,7 @@ from ccf_operator.domain.recovery.fencing import history_for_candidate
 from ccf_operator.domain.recovery.ranking import surpassed_candidates
 from ccf_operator.domain.steps.candidates import gather_result
 from ccf_operator.model import labels
-from unit.domain.given import (
+from support.domain.given import (
     NEW,
     OLD,
     START,

@@ -11,7 +11,7 @@ from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.spec_digests import pod_spec_digest
 from ccf_operator.domain.steps.candidates import retry_corrected_candidates
 from ccf_operator.model.txid import TxID
-from unit.domain.given import at, attempt, candidate, context, pod, record, recovered, spec, status, terminated
+from support.domain.given import at, attempt, candidate, context, pod, record, recovered, spec, status, terminated
 
 OLD_DIGEST, CURRENT_DIGEST = pod_spec_digest(spec(image="mistyped")), pod_spec_digest(spec())
 STUCK = pod("r-a", ccf=ContainerView(), stage=ContainerView())

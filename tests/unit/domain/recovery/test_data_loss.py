@@ -6,7 +6,7 @@ from ccf_operator.api.attempt_status import Attempt, CandidateResult
 from ccf_operator.domain.recovery.data_loss.assessment import assess_ledgers
 from ccf_operator.domain.recovery.data_loss.findings import AttemptNotRead, DiskDoubt
 from ccf_operator.domain.recovery.data_loss.sentences import describe_assessment
-from unit.domain.given import NEW, attempt, candidate, node_id, recovered, survey
+from support.domain.given import NEW, attempt, candidate, node_id, recovered, survey
 
 
 def possible_losses(of: Attempt, *, unproven: str = "") -> list[str]:

@@ -13,7 +13,7 @@ from ccf_operator.domain.membership.ledger_history import history_source
 from ccf_operator.domain.recovery.awaited_joiners import awaited_joiners
 from ccf_operator.domain.recovery.deferral import judge_deferral
 from ccf_operator.domain.recovery.fencing import history_for_candidate
-from unit.domain.given import (
+from support.domain.given import (
     NEW,
     START,
     answers,

@@ -14,7 +14,7 @@ from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.recovery.fencing import TRIES, revocably_fenced
 from ccf_operator.domain.steps.fencing import start_candidates
 from ccf_operator.model import labels
-from unit.domain.given import (
+from support.domain.given import (
     START,
     answers,
     at,

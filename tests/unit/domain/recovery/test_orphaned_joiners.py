@@ -15,7 +15,7 @@ from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
 from ccf_operator.domain.recovery.orphaned_joiners import are_joiners_orphaned, is_opening_excluded
 from ccf_operator.domain.recovery.recovered_network import find_unopenable_network, recovering_view
 from ccf_operator.domain.steps.attempt import reconcile_recovered_network
-from unit.domain.given import (
+from support.domain.given import (
     NEW,
     OLD,
     answers,

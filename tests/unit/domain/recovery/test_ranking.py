@@ -6,7 +6,7 @@ import pytest
 
 from ccf_operator.api.attempt_status import Attempt, CandidateResult
 from ccf_operator.domain.recovery.ranking import best_candidate, find_forks, surpassed_candidates
-from unit.domain.given import NEW, OLD, attempt, candidate, recovered, survey
+from support.domain.given import NEW, OLD, attempt, candidate, recovered, survey
 
 
 def best(of: Attempt) -> str | None:

@@ -26,7 +26,7 @@ from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.domain.steps.attempt import reconcile_recovered_network
 from ccf_operator.domain.steps.attempt_lifecycle import abandon_attempt, begin_attempt
 from ccf_operator.model.txid import TxID
-from unit.domain.given import (
+from support.domain.given import (
     NEW,
     OLD,
     answers,

@@ -9,7 +9,7 @@ import pytest
 from ccf_operator.api.attempt_status import Survey
 from ccf_operator.domain.recovery.replay import last_sign_of_life, replay_limit
 from ccf_operator.model.txid import TxID
-from unit.domain.given import at, candidate, pending
+from support.domain.given import at, candidate, pending
 
 DEADLINE = timedelta(minutes=10)
 

@@ -16,7 +16,19 @@ from ccf_operator.domain.recovery.results import Deadlines, Judgement, blame_sna
 from ccf_operator.domain.steps.candidates import update_candidate
 from ccf_operator.domain.steps.node_records import update_progress
 from ccf_operator.model.txid import TxID
-from unit.domain.given import NEW, OLD, answers, at, attempt, candidate, pod, record, stage_message, survey, terminated
+from support.domain.given import (
+    NEW,
+    OLD,
+    answers,
+    at,
+    attempt,
+    candidate,
+    pod,
+    record,
+    stage_message,
+    survey,
+    terminated,
+)
 
 DEADLINES = Deadlines(start=timedelta(minutes=10), progress=timedelta(minutes=10))
 

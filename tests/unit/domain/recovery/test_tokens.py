@@ -10,7 +10,7 @@ from ccf_operator.domain.recovery.data_loss.findings import (
 )
 from ccf_operator.domain.recovery.tokens import choice_token
 from ccf_operator.model.txid import TxID
-from unit.domain.given import UID, attempt, recovered
+from support.domain.given import UID, attempt, recovered
 
 TOO_FEW_LEDGERS = TooFewLedgers(
     ConfigurationName(ConfigurationOrigin.COMMITTED), 3, 2, 1, ((DiskDoubt.OUT_OF_SERVICE, 1),)

@@ -6,7 +6,7 @@ import pytest
 
 from ccf_operator.api.node_status import Ended, NodeRecord, TerminationEvidence
 from ccf_operator.domain.recovery.data_loss.assessment import tolerated_volume_losses
-from unit.domain.given import configuration, context, host_record, record, spec, status, terminated
+from support.domain.given import configuration, context, host_record, record, spec, status, terminated
 
 
 def tolerated(nodes: list[NodeRecord], **recovery: bool) -> int | None:

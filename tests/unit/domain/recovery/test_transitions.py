@@ -8,7 +8,7 @@ from ccf_operator.api.attempt_status import AttemptPhase, AttemptResult
 from ccf_operator.domain.recovery.transitions import TRANSITIONS, UnknownTransition, check
 from ccf_operator.domain.steps import attempt_lifecycle
 from ccf_operator.domain.steps.attempt_lifecycle import move
-from unit.domain.given import attempt, context, status
+from support.domain.given import attempt, context, status
 
 FORBIDDEN = [
     (AttemptPhase.AWAITING_MEMBERS, AttemptPhase.FENCING),

@@ -12,7 +12,12 @@ from ccf_operator.domain.decide import Plan, decide
 from ccf_operator.domain.effects import AnswerDecision, DeletePod
 from ccf_operator.domain.observation import DecisionView
 from ccf_operator.domain.recovery.tokens import attempt_token
-from unit.domain.given import (
+from support.domain.both_services import (
+    two_services_observation,
+    two_services_status,
+    world_with_both_services_lost,
+)
+from support.domain.given import (
     NEW,
     OLD,
     UID,
@@ -20,11 +25,6 @@ from unit.domain.given import (
     observation,
     quorum,
     terminated,
-)
-from unit.domain.recovery.both_services import (
-    two_services_observation,
-    two_services_status,
-    world_with_both_services_lost,
 )
 
 

@@ -21,8 +21,8 @@ from ccf_operator.domain.spec_digests import restore_digest
 from ccf_operator.model import labels, names
 from ccf_operator.model.digests import digest
 from ccf_operator.model.txid import TxID
-from unit.ccf.written_service import certificate
-from unit.domain.given import START, UID, claim, ended_container, observation, pod, spec
+from support.domain.given import START, UID, claim, ended_container, observation, pod, spec
+from support.ledgers.written_service import certificate
 
 VOLUME, POD = names.restored_volume("bank", UID), names.restorer("bank", UID)
 KEPT = {"persistentVolumeClaim": {"claimName": "kept"}}

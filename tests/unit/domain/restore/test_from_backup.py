@@ -16,8 +16,7 @@ from ccf_operator.domain.effects import CreateNode, DeletePod, FillVolume, ShowV
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.restore.from_backup import LedgerOrigin, continues_ledger
 from ccf_operator.model import labels, names
-from unit.ccf.written_service import certificate
-from unit.domain.given import (
+from support.domain.given import (
     NEW,
     OLD,
     UID,
@@ -32,6 +31,7 @@ from unit.domain.given import (
     status,
     terminated,
 )
+from support.ledgers.written_service import certificate
 
 SOURCE = {"source": {"persistentVolumeClaim": {"claimName": "kept"}}}
 VOLUME, POD = names.restored_volume("bank", UID), names.restorer("bank", UID)

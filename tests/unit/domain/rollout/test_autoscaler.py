@@ -9,7 +9,7 @@ from ccf_operator.api.placement_status import PlacementStatus
 from ccf_operator.api.service_status import QuorumStatus, Verdict
 from ccf_operator.domain.rollout.autoscaler import autoscaler_changes
 from ccf_operator.model.labels import MANAGES_SAFE_TO_EVICT, SAFE_TO_EVICT
-from unit.domain.given import attempt, candidate, configuration, context, pod, record, service, spec, status
+from support.domain.given import attempt, candidate, configuration, context, pod, record, service, spec, status
 
 OURS = {"safe_to_evict": "true", "manages_safe_to_evict": True}
 ADD = {SAFE_TO_EVICT: "true", MANAGES_SAFE_TO_EVICT: "true"}

@@ -16,7 +16,7 @@ from ccf_operator.domain.quorum.disruption_budgets import min_available
 from ccf_operator.domain.rollout.drained_machines import describe_obstructed_drain, evictable_nodes
 from ccf_operator.domain.steps.scaling import scale_and_replace_nodes
 from ccf_operator.model.txid import TxID
-from unit.domain.given import (
+from support.domain.given import (
     OLD,
     at,
     configuration,

@@ -8,7 +8,7 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import JoinFailures, RefusedAttestation
 from ccf_operator.domain.rollout.failures import awaits_permission, find_failure
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest
-from unit.domain.given import at, context, record, spec, status, terminated
+from support.domain.given import at, context, record, spec, status, terminated
 
 NEW = spec(image="ccf:8")
 

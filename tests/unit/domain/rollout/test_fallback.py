@@ -12,7 +12,7 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.rollout.fallback import fallback_events, find_fallback
 from ccf_operator.domain.spec_digests import revision_digest, revision_settings
-from unit.domain.given import (
+from support.domain.given import (
     at,
     attempt,
     candidate,

@@ -16,8 +16,8 @@ from ccf_operator.domain.observation import ProbeOutput
 from ccf_operator.domain.presentation.rollout_summary import advise_on_rollout
 from ccf_operator.domain.rollout.host_data import application_file, with_attested_code
 from ccf_operator.domain.spec_digests import pod_spec_digest
+from support.domain.given import START, configuration, context, ended_container, pod, record, spec, status, terminated
 from unit.ccf.logged_attestation import CPUID, HOST_DATA, MEASUREMENT, TCB, line
-from unit.domain.given import START, configuration, context, ended_container, pod, record, spec, status, terminated
 
 
 @pytest.mark.parametrize(

@@ -15,7 +15,7 @@ from ccf_operator.domain.rollout.progress import suspended_rollout
 from ccf_operator.domain.spec_digests import revision_digest
 from ccf_operator.domain.steps.scaling import scale_and_replace_nodes
 from ccf_operator.model.txid import TxID
-from unit.domain.given import (
+from support.domain.given import (
     OLD,
     answers,
     at,

@@ -13,7 +13,7 @@ from ccf_operator.domain.rollout.revisions import (
     replacement_cause,
 )
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest
-from unit.domain.given import at, claim, context, quorum, record, record_with_image, spec, status, view, volume
+from support.domain.given import at, claim, context, quorum, record, record_with_image, spec, status, view, volume
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,6 @@ from dataclasses import replace
 
 import pytest
 
-from additions import TOKEN
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.rollout_status import CurrentRevision, FallbackReason, RolloutPhase
 from ccf_operator.api.service_status import HighWaterMark, QuorumStatus, Verdict
@@ -23,7 +22,8 @@ from ccf_operator.domain.steps.scaling import scale_and_replace_nodes
 from ccf_operator.model import names
 from ccf_operator.model.allowed_secrets import AllowedSecrets
 from ccf_operator.model.txid import TxID
-from unit.domain import given
+from support.domain import given
+from support.specs.additions import TOKEN
 
 FIRST, SECOND = 'package policy\n\napi_version := "0.10.0"', "package policy\n# second\n"
 OLD, NEW = (hashlib.sha256(text.encode()).hexdigest() for text in (FIRST, SECOND))

@@ -8,7 +8,7 @@ from ccf_operator.api.node_status import Unhealthy, UnhealthyReason
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long, judge_health
-from unit.domain.given import OLD, at, context, node_id, quorum, record, status, view, volume
+from support.domain.given import OLD, at, context, node_id, quorum, record, status, view, volume
 
 
 @pytest.mark.parametrize(("rotten", "unhealthy"), [("", ""), ("b", "b"), ("a", ""), ("ab", "")])

@@ -32,7 +32,7 @@ from ccf_operator.domain.steps.corrections import (
 )
 from ccf_operator.model.labels import VOLUME_ANNOTATION
 from ccf_operator.model.txid import TxID
-from unit.domain.given import (
+from support.domain.given import (
     NEW,
     OLD,
     START,

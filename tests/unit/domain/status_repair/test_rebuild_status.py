@@ -15,9 +15,9 @@ from ccf_operator.domain.effects import CreateClaim, CreateNode, DeleteConfigMap
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.status_repair.rebuild_status import records_from_pods
 from ccf_operator.model.labels import ROLE, VOLUME_ANNOTATION, Role
-from unit.simulation.ccf_model import OPEN
-from unit.simulation.history import History
-from unit.simulation.scenarios import kill, names, opened
+from model.ccf_model import OPEN
+from model.history import History
+from model.steps.scenarios import kill, names, opened
 
 POD_AND_VOLUME_EFFECTS = CreateNode | CreateClaim | DeletePod | ReleasePod | DeleteConfigMap
 

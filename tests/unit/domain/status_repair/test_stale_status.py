@@ -21,7 +21,7 @@ from ccf_operator.domain.observation import ContainerView, DecisionView, Observa
 from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.domain.status_repair.stale_status import find_evidence
 from ccf_operator.model import labels
-from unit.domain.given import (
+from support.domain.given import (
     NEW,
     OLD,
     START,

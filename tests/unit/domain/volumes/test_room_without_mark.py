@@ -7,7 +7,7 @@ import pytest
 from ccf_operator.api.attempt_status import Candidate
 from ccf_operator.api.volume_status import StagedDiskSpace
 from ccf_operator.domain.volumes.room import lacks_room
-from unit.domain.given import START, attempt, context, record, status, volume
+from support.domain.given import START, attempt, context, record, status, volume
 
 
 @pytest.mark.parametrize("snapshot", [None, 120_000])

@@ -8,7 +8,7 @@ from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
 from ccf_operator.domain.observation import PersistentVolumeView
 from ccf_operator.domain.volumes.retention import unneeded_generations
 from ccf_operator.domain.volumes.surplus import MAX_LISTED, find_surplus_claims, needed_volume_records
-from unit.domain.given import at, attempt, claim, configuration, context, pod, record, spec, terminated, volume
+from support.domain.given import at, attempt, claim, configuration, context, pod, record, spec, terminated, volume
 from unit.domain.nodes.scrubbed_network import NODES, check, network
 
 

@@ -7,7 +7,7 @@ from ccf_operator.domain.volumes.reuse import free_volumes
 from ccf_operator.kube.host_inventory import HostInventory
 from ccf_operator.kube.parsing import persistent_volume_view
 from ccf_operator.model.labels import HOSTNAME, ZONE
-from unit.domain.given import attempt, configuration, context, record, status, terminated, volume
+from support.domain.given import attempt, configuration, context, record, status, terminated, volume
 
 DRIVER_ZONE = "topology.gke.io/zone"
 IN_ZONE_A = {HOSTNAME: "new", ZONE: "a", DRIVER_ZONE: "a"}

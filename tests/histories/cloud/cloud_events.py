@@ -1,0 +1,247 @@
+"""Random events of a managed cluster. `pick` selects a host or a zone, and `how` a variant."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+from ccf_operator.api.reasons import Reason
+from histories.service.events import Event, apply_events
+from histories.service.power_events import UNSYNCED
+from model.cloud import try_to_drain
+from model.kubernetes_model import Violation
+from model.steps.running_service import run_for
+
+DAY = 86400
+
+
+def _host(history, pick):
+    hosts = history.cluster.hosts()
+    return hosts[pick % len(hosts)]
+
+
+def _replace_host(history, pick, how):
+    """Drain a host and delete it. The upgrade stops if the drain does not finish in time."""
+    host = _host(history, pick)
+    history.cluster.add_host(history.cluster.zone(host))
+    if try_to_drain(history, host, 2 + 2 * how):
+        history.cluster.remove_host(host)
+
+
+def _reclaim_host(history, pick, how):
+    """Reclaim a spot VM. In half of the variants, its pods get notice and the operator sees them terminate."""
+    host = _host(history, pick)
+    if how % 2:
+        history.cluster.machines[host].cordoned = True
+        for name in [pod.name for pod in history.cluster.pods.values() if pod.machine == host]:
+            history.delete_by_hand(name)
+        history.pass_time(1)
+        history.reconcile()
+    history.cluster.remove_host(host, unsynced=UNSYNCED)
+    history.cluster.add_host(history.cluster.zone(host))
+
+
+def _fail_zone(history, pick, how):
+    """Cut the power of a zone. In half of the variants, a fencing operator taints its hosts."""
+    cluster = history.cluster
+    for host in cluster.hosts(cluster.zone(_host(history, pick))):
+        cluster.power_off(host, unsynced=UNSYNCED)
+        if how % 2:
+            cluster.declare_host_lost(host, deleted=False, lingers=False)
+
+
+def _change_capacity(history, pick, how):
+    """Other workloads leave room for one, two or three CCF nodes on each host."""
+    history.cluster.pods_per_host = 1 + how % 3
+
+
+def _start_scrubs(history, pick, how):
+    """A day passes, and the operator starts the scrubs that are due."""
+    history.pass_time(DAY)
+    history.reconcile()
+
+
+def _wait(history, pick, how):
+    """Reconcile for long enough that disks can move."""
+    for _ in range(2 + how):
+        history.reconcile()
+        history.pass_time(history.cluster.seconds_until_a_disk_is_ready())
+
+
+def _corrupt_history(history, pick, how):
+    """Damage the files before the snapshot on one node's volume. The other volumes stay intact."""
+    cluster = history.cluster
+    if cluster.has_long_ledgers and not cluster.corrupted and (pods := history.processes()):
+        cluster.corrupted = frozenset({pods[pick % len(pods)].volume})
+
+
+def _delete_surplus(history, pick, how):
+    """Delete the PVCs that the status calls surplus, even if a disaster has happened since it was written."""
+    if history.cluster.forgetful or how % 2:
+        history.reconcile()  # The operator cannot answer for a restored status before it has seen it.
+    surplus = history.status.surplus_claims
+    for name in sorted(history.cluster.claims.keys() & (surplus.names if surplus else ())):
+        if any(pod.volume == name for pod in history.processes()):
+            raise Violation(f"the status advises deleting {name}, which a node uses")
+        history.delete_claims(name, retained=False)
+
+
+def _write_many(history, pick, how):
+    """Clients write so much that a joiner on a spare volume needs about a minute to catch up."""
+    for _ in range(12):
+        history.write()
+
+
+def _replace_nodes(history, pick, how):
+    """Request new nodes. They reuse the spare volumes, and the volumes that they replace become surplus."""
+    history.roll_out(replace=[node.name for node in history.status.live_nodes()][: 1 + how % 3])
+
+
+def _strand_disk(history, pick, how):
+    """The VM of a node is replaced, but the cloud fails to attach its disk anywhere else."""
+    cluster = history.cluster
+    if pods := history.processes():
+        pod = pods[pick % len(pods)]
+        cluster.unattachable.add(pod.volume)
+        cluster.remove_host(pod.machine, unsynced=UNSYNCED)
+        cluster.add_host(cluster.zone(pod.machine))
+
+
+def _make_spare_read_only(history, pick, how):
+    """The file system of one of the newest spare volumes becomes read-only, and stays so."""
+    used = {node.volume for node in history.status.nodes}
+    spares = [it.name for it in history.status.volumes if it.name in history.cluster.claims.keys() - used]
+    if spares and history.is_healthy():
+        history.cluster.claims[spares[-1 - pick % min(2, len(spares))]].is_read_only = True
+
+
+def _hide_exit(history, pick, how):
+    """A node is preempted, and its kubelet never reports the termination."""
+    if pods := [pod for pod in history.processes() if pod.rejected is None]:
+        history.cluster.reject(pods[pick % len(pods)].name, "Preempting", runs_on=False, reports="never")
+
+
+def _outlive_quorum(history, pick, how):
+    """The primary signs writes after its backups have crashed, and the candidate on its volume starts late."""
+    leader = history.leader()
+    if leader is None or leader.pod not in history.cluster.pods:
+        return
+    for pod in history.processes():
+        if pod.process is not leader:
+            history.kill(pod.name)
+    history.append_uncommitted(leader.pod, 1 + pick % 3)
+    history.cluster.candidate_delays[history.cluster.pods[leader.pod].volume] = timedelta(seconds=15 + 5 * how)
+
+
+def _outlive_power_cut(history, pick, how):
+    """The backups also lose their page caches, even on trusted disks. The late candidate has every commit."""
+    backups = [pod for pod in history.processes() if not pod.process.leads]
+    for _ in range(UNSYNCED):
+        history.write()
+    _outlive_quorum(history, pick, how)
+    for pod in history.processes():
+        history.kill(pod.name)
+    for pod in backups:
+        pod.process.disk.lose_cache(UNSYNCED)
+        history.cluster.power_off(pod.machine)
+        history.cluster.power_on(pod.machine)
+
+
+def _approve_loss(history, pick, how):
+    """A majority with the last commits is lost, and an administrator approves that. A repair returns its disks."""
+    cluster = history.cluster
+    before = history.processes()
+    apply_events(history, [Event("destroy", pick)])
+    cluster.unattachable.update(pod.volume for pod in before if not pod.process.alive)
+    for step in range(20):
+        history.reconcile()
+        if history.status.reason == Reason.APPROVAL_REQUIRED:
+            history.make_requested_decision()
+            history.settle(4)
+            return
+        history.pass_time(10 * step)
+
+
+def change_pod_settings(history, **settings):
+    pods = type(history.spec.pods)(**{**history.spec.pods.model_dump(by_alias=True, exclude_defaults=True), **settings})
+    history.spec = history.spec.model_copy(update={"pods": pods})
+    history.cluster.settings = pods
+    history.generation += 1
+
+
+def _retire_host(history, pick, how):
+    """Drain a host and delete it. Only an autoscaler adds another."""
+    host = _host(history, pick)
+    if try_to_drain(history, host, 60) and host in history.cluster.hosts():
+        history.cluster.remove_host(host)
+
+
+def _reboot_drained_host(history, pick, how):
+    """A reboot daemon drains a host, restarts it and uncordons it."""
+    cluster, host = history.cluster, _host(history, pick)
+    if try_to_drain(history, host, 60):
+        cluster.power_off(host)
+        run_for(history, 20 * how)
+        cluster.power_on(host)
+    cluster.machines[host].cordoned = False
+
+
+def _lose_host(history, pick, how):
+    """A VM is deleted without notice. Only an autoscaler adds another."""
+    history.cluster.remove_host(_host(history, pick), unsynced=UNSYNCED)
+
+
+def _sell_out_zone(history, pick, how):
+    autoscaler = history.cluster.autoscaler
+    autoscaler.sold_out = {autoscaler.zones[pick % len(autoscaler.zones)]}
+
+
+def repair(history, **options):
+    """Repair all faults, and provide the spare host that a rollout needs."""
+    while len(history.cluster.hosts()) <= history.spec.nodes:
+        history.cluster.add_host("b")
+    history.run_to_completion(**options)
+
+
+CLOUD = {
+    "replace host": _replace_host,
+    "reclaim host": _reclaim_host,
+    "zone failure": _fail_zone,
+    "capacity": _change_capacity,
+    "day": _start_scrubs,
+    "wait for disks": _wait,
+    "delete surplus": _delete_surplus,
+    "corrupt history": _corrupt_history,
+    "many writes": _write_many,
+    "replace nodes": _replace_nodes,
+    "stranded disk": _strand_disk,
+    "read-only spare": _make_spare_read_only,
+    "unreported exit": _hide_exit,
+    "late primary": _outlive_quorum,
+}
+"""The events that can happen at any time, and lose no data."""
+
+ON_DEMAND = {
+    "retire host": _retire_host,
+    "reboot drained host": _reboot_drained_host,
+    "lose host": _lose_host,
+    "sold-out zone": _sell_out_zone,
+}
+"""The events that need an autoscaler."""
+
+_HANDLERS = {
+    **CLOUD,
+    **ON_DEMAND,
+    "late primary after power cut": _outlive_power_cut,
+    "approved loss": _approve_loss,
+    "repair": lambda history, pick, how: repair(history, rounds=8, decides=True),
+}
+
+
+def apply_cloud_events(history, sequence: list[Event]) -> None:
+    """Apply events of this module and all others in order, and check the invariants after each."""
+    for event in sequence:
+        if event.kind in _HANDLERS:
+            _HANDLERS[event.kind](history, event.pick, event.how)
+            history.check()
+        else:
+            apply_events(history, [event])

@@ -1,0 +1,243 @@
+"""Generates and runs the histories of a network that grows old on a managed cluster."""
+
+from __future__ import annotations
+
+import argparse
+import gc
+from dataclasses import dataclass
+from datetime import timedelta
+from functools import partial
+from itertools import groupby
+from random import Random
+
+from ccf_operator.api.attempt_status import AttemptPhase
+from ccf_operator.api.spec import Retention
+from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
+from ccf_operator.domain.volumes.scrub_reasons import MIN_INTERVAL
+from histories.cloud.cloud_events import CLOUD, ON_DEMAND, apply_cloud_events, change_pod_settings, repair
+from histories.seeded_search import search_seeds, shrink
+from histories.service.events import EVENT_HANDLERS, HARMLESS, Event
+from histories.service.power_events import DISASTERS
+from model.autoscaler import Autoscaler, check_spread_or_alert
+from model.cloud import (
+    CloudKubernetes,
+    LongLedgerKubernetes,
+    production_network,
+    time_until_winner,
+    with_leftover_volumes,
+)
+from model.steps.running_service import run_for
+from model.steps.scenarios import assert_healthy_without_loss, reconcile_until
+
+_PROGRESS = ("pass", "passes", "wait for disks", "write", "accept", "shares")
+_MAINTENANCE = ("replace host", "reclaim host", "day", "delete surplus", "kill", "new image", "capacity")
+_AGEING = ("replace host", "replace nodes", "read-only spare", "unreported exit")
+_HOST_FAILURES = ("zone failure", "reclaim host", "stranded disk")
+_QUORUM_LOSSES = ("crash", "reboot", "late primary")
+
+
+def _random_events(random, count, *groups):
+    """Each group of events is equally likely, whatever its size."""
+    kinds = [random.choice(list(random.choice(groups))) for _ in range(count)]
+    return [Event(kind, random.randrange(32), random.randrange(8)) for kind in kinds]
+
+
+def _around(random, disasters, faults):
+    return [
+        *_random_events(random, random.randrange(8), CLOUD, CLOUD, faults, _PROGRESS),
+        *(Event(kind) for kind in ("many writes", "day", "corrupt history") if random.random() < 0.3),
+        *_random_events(random, 1, disasters),
+        *_random_events(random, random.randrange(20), CLOUD, faults, _PROGRESS, _PROGRESS),
+    ]
+
+
+def _after_approved_loss(random):
+    """The disks with the dropped transactions return. Nodes reuse them, leave them, and remove old generations."""
+    events = _random_events(random, 1, ["approved loss"])
+    for kinds in (["replace nodes", "new image"], ["day"], ["replace nodes", "replace host", "crash"]):
+        events += [Event("repair"), *_random_events(random, 1, kinds)]
+    faults = _random_events(random, random.randrange(3), CLOUD, EVENT_HANDLERS)
+    return _scatter(random, faults, events)
+
+
+def _scatter(random, faults, events):
+    for fault in faults:
+        events.insert(random.randint(0, len(events)), fault)
+    return events
+
+
+def _with_data_loss(random):
+    events = _after_approved_loss(random) if random.random() < 0.4 else _around(random, DISASTERS, EVENT_HANDLERS)
+    return _scatter(random, [Event("lose status")] * (random.random() < 0.3), events)
+
+
+@dataclass(frozen=True)
+class Setup:
+    """The network at the start. One that trusts its disks has no leftover volumes."""
+
+    leftovers: int = 0
+    zones: str = "abc"
+    long_ledgers: bool = False
+    trusts_disks: bool = False
+    retention: str = "KeepAll"
+
+
+def old_network(setup):
+    model = LongLedgerKubernetes if setup.long_ledgers else CloudKubernetes
+    if setup.leftovers:
+        history = with_leftover_volumes(setup.leftovers, setup.zones, model)
+    else:
+        history = production_network(setup.zones, model, trusts_disks=setup.trusts_disks)
+    changes = {"storage": history.spec.storage.model_copy(update={"retention": Retention(setup.retention)})}
+    history.spec = history.spec.model_copy(update=changes)
+    history.counts.clear()
+    return history
+
+
+def assert_reopens_unattended(history):
+    """Only the members act. Failed hosts stay down, and no capacity is added."""
+    assert time_until_winner(history, timedelta(minutes=2)), history.status.message
+    reconcile_until(history, lambda: history.status.attempt.phase is AttemptPhase.AWAITING_MEMBERS, passes=200)
+    history.reconcile()
+    history.accept()
+    history.submit_shares()
+    reconcile_until(history, lambda: history.status.attempt is None)
+    assert history.status.history[0].approval is None
+    history.check_nothing_is_lost()
+
+
+def recovers_unattended(history, sequence):
+    *maintenance, disaster = sequence
+    for event in maintenance:
+        apply_cloud_events(history, [event])
+        repair(history)
+        assert history.is_healthy(), history.status.message
+    apply_cloud_events(history, [Event("day")] * (disaster.how > 3))
+    apply_cloud_events(history, [disaster, *[Event("crash")] * (disaster.kind in _HOST_FAILURES)])
+    assert_reopens_unattended(history)
+
+
+def recovers_when_repaired(history, sequence):
+    """Reclaimed VMs can need an approval, but their disks have every commit."""
+    apply_cloud_events(history, sequence)
+    committed = dict(history.committed)
+    repair(history, decides=True)
+    history.settle()
+    # A postponed scrub must not start while the network should idle. It can find damage, which replaces a node.
+    history.pass_time(MIN_INTERVAL.total_seconds())
+    repair(history)
+    assert_healthy_without_loss(history)
+    assert not uncompared_volumes(history.status)
+    assert committed.items() <= history.committed.items()
+
+
+def loses_only_what_was_approved(history, sequence):
+    apply_cloud_events(history, sequence)
+    repair(history, rounds=8, decides=True)
+    if history.leader() is not None and history.status.attempt is None and history.status.outdated is None:
+        history.check_nothing_is_lost()
+    else:
+        assert history.status.next_step, (history.status.reason, history.status.message)
+
+
+def keeps_its_zones_or_alerts(history, sequence):
+    """An autoscaler provides the hosts. The first event only selects its kind, and the zone spread."""
+    variant, *events = sequence
+    history.cluster.autoscaler = Autoscaler(follows_preferences=bool(variant.pick % 2))
+    change_pod_settings(history, zoneSpread="Required" if variant.how % 2 else "Preferred")
+    _settle_with_autoscaler(history)
+    for event in events:
+        apply_cloud_events(history, [event])
+        _settle_with_autoscaler(history)
+        check_spread_or_alert(history)
+    history.check_nothing_is_lost()
+
+
+def _settle_with_autoscaler(history):
+    """Add no host, and wait until the autoscaler has removed the empty ones."""
+    history.heal()
+    for _ in range(20):
+        run_for(history, 100, pause=10)
+        if history.is_healthy() and len(history.cluster.hosts()) == history.spec.nodes:
+            return
+    is_blocked = history.cluster.autoscaler.sold_out and history.status.next_step
+    assert history.is_healthy() or is_blocked, history.status.message
+
+
+KINDS = {
+    recovers_unattended: lambda random: [
+        *_random_events(random, random.randrange(5), _MAINTENANCE, _AGEING),
+        Event("many writes"),
+        *_random_events(random, 1, _HOST_FAILURES, (*_QUORUM_LOSSES, "late primary after power cut")),
+    ],
+    recovers_when_repaired: lambda random: _around(random, _QUORUM_LOSSES, HARMLESS),
+    loses_only_what_was_approved: _with_data_loss,
+    keeps_its_zones_or_alerts: lambda random: _random_events(
+        random,
+        random.randrange(2, 6),
+        ON_DEMAND,
+        ON_DEMAND,
+        ("replace nodes", "new image", "kill", "day", "reclaim host"),
+    ),
+}
+
+
+@dataclass(frozen=True)
+class Script:
+    setup: Setup
+    events: list[Event]
+
+
+def script_of(check, seed):
+    random = Random(f"{check.__name__} {seed}")
+    leftovers = random.choice((0, 2, 7))
+    setup = Setup(
+        leftovers,
+        zones=random.choice(("abc", "abca")),
+        long_ledgers=random.random() < 0.6,
+        trusts_disks=not leftovers and random.random() < 0.7,
+        retention=random.choice(list(Retention)).value,
+    )
+    return Script(setup, KINDS[check](random))
+
+
+def play(check, script):
+    """Return the network after a history, and its failure if it has one."""
+    history = old_network(script.setup)
+    try:
+        check(history, script.events)
+    except Exception as error:
+        return history, error
+    return history, None
+
+
+def _history_of(seed):
+    check = list(KINDS)[seed % len(KINDS)]
+    return check, script_of(check, seed)
+
+
+def play_seed(seed):
+    return play(*_history_of(seed))
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("first", type=int, help="the first seed, or the only seed, whose history is then printed")
+    parser.add_argument("end", type=int, nargs="?", help="the seed after the last one")
+    parser.add_argument("--shrink", action="store_true", help="shorten the history of a single seed that fails")
+    arguments = parser.parse_args()
+    gc.freeze()
+    gc.set_threshold(20_000)
+    if arguments.end is not None:
+        return int(not search_seeds(range(arguments.first, arguments.end), play_seed))
+    check, script = _history_of(arguments.first)
+    if arguments.shrink:
+        script = shrink(script, partial(play, check))
+    history, error = play(check, script)
+    messages = (message for message, _ in groupby(status.message for status in history.statuses))
+    print(*messages, check.__name__, script, repr(error), sep="\n")
+    return int(error is not None)
+
+
+if __name__ == "__main__":
+    raise SystemExit(main())

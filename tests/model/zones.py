@@ -1,0 +1,175 @@
+"""A cluster with zones, whose scheduler honors the rendered scheduling terms and otherwise crowds one zone."""
+
+from __future__ import annotations
+
+import copy
+from collections import Counter
+from dataclasses import replace
+from functools import cache
+
+from ccf_operator.api.pod_settings import Pods
+from ccf_operator.domain.observation import HostView
+from ccf_operator.model import labels, names
+from ccf_operator.render.scheduling import scheduling_terms
+from model.governed import GovernedHistory
+from model.kubernetes_model import Kubernetes, Machine, Violation
+
+REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
+PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
+RACK = "example.com/rack"
+
+
+def _matches(selector, found):
+    expressions = [*selector.get("matchExpressions", ()), *selector.get("matchFields", ())]
+    return selector.get("matchLabels", {}).items() <= found.items() and all(
+        (found.get(one["key"]) in one["values"]) == (one["operator"] == "In") for one in expressions
+    )
+
+
+class ZonedKubernetes(Kubernetes):
+    """`zones` has one letter for each Kubernetes node: its zone, or with `key` its value of another label."""
+
+    def __init__(self, ccf, zones, key):
+        super().__init__(ccf, len(zones))
+        self.key = key
+        self.labels = {
+            name: {key: zone, labels.HOSTNAME: name} for name, zone in zip(self.machines, zones, strict=True)
+        }
+        self.full = set()
+        """Kubernetes nodes without free CPU or memory. The operator cannot see this."""
+        self.settings = Pods()
+        self._terms = {}
+
+    def zone(self, machine):
+        return self.labels[machine][self.key]
+
+    def add_host(self, zone):
+        name = f"m{len(self.machines)}"
+        self.machines[name] = Machine(name, f"uid-{name}")
+        self.labels[name] = {self.key: zone, labels.HOSTNAME: name}
+        return name
+
+    def machine_views(self):
+        return {name: replace(view, labels=self.labels[name]) for name, view in super().machine_views().items()}
+
+    def host_views(self):
+        existing = (one for one in self.machines.values() if one.exists)
+        return tuple(HostView(one.name, {self.key: self.zone(one.name)}, _accepts_pods(one)) for one in existing)
+
+    def create_node(self, name, status, *args, **kwargs):
+        super().create_node(name, status, *args, **kwargs)
+        network = names.NetworkRef("bank", "default", self.network_uid)
+        for pod in self.pods.values():
+            if pod.uid not in self._terms:
+                self._terms[pod.uid] = scheduling_terms(network, self.settings, pod.record)
+
+    def _schedule(self, pod):
+        claim = self.claims.get(pod.volume)
+        if pod.machine is not None or pod.deleting or claim is None or claim.deleting or claim.waits_for or claim.lost:
+            return
+        terms = self._terms[pod.uid]
+        feasible = [
+            one.name
+            for one in self.machines.values()
+            if _accepts_pods(one) and one.name not in self.full and claim.machine in (None, one.name)
+            if self._passes_filters(pod, terms, one.name)
+        ]
+        if feasible:
+            pod.machine = claim.machine = min(feasible, key=lambda machine: self._penalties(terms, machine))
+            claim.affinity = ({labels.HOSTNAME: frozenset({pod.machine})},)
+
+    def _count(self, term, machine, *, terminating):
+        """Count the pods that a term selects in the domain of a Kubernetes node."""
+        key = term["topologyKey"]
+        return sum(
+            _matches(term.get("labelSelector", {}), pod.labels)
+            for pod in self.pods.values()
+            if pod.machine and not pod.terminal and not pod.rejected and (terminating or not pod.deleting)
+            if key in self.labels[machine] and self.labels[pod.machine][key] == self.labels[machine][key]
+        )
+
+    def _passes_filters(self, pod, terms, machine):
+        apart = terms["affinity"]["podAntiAffinity"].get(REQUIRED, ())
+        if any(self._count(term, machine, terminating=True) for term in apart):
+            return False
+        for term in terms["topologySpreadConstraints"]:
+            if term["whenUnsatisfiable"] == "DoNotSchedule":
+                counts = {
+                    m.name: self._count(term, m.name, terminating=False) for m in self.machines.values() if m.exists
+                }
+                own = _matches(term["labelSelector"], pod.labels)
+                if counts[machine] + own - min(counts.values()) > term["maxSkew"]:
+                    return False
+        return True
+
+    def _penalties(self, terms, machine):
+        fields = self.labels[machine] | {"metadata.name": machine}
+        zones = terms["affinity"].get("nodeAffinity", {}).get(PREFERRED, ())
+        soft = (one for one in terms["topologySpreadConstraints"] if one["whenUnsatisfiable"] == "ScheduleAnyway")
+        apart = terms["affinity"]["podAntiAffinity"].get(PREFERRED, ())
+        return (
+            -sum(one["weight"] * _matches(one["preference"], fields) for one in zones),
+            sum(self._count(one, machine, terminating=False) for one in soft),
+            sum(one["weight"] * self._count(one["podAffinityTerm"], machine, terminating=True) for one in apart),
+            -self._count({"topologyKey": self.key}, machine, terminating=True),
+        )
+
+
+def _accepts_pods(machine):
+    return machine.works and machine.exists and not machine.tainted and not machine.cordoned
+
+
+class ZonedHistory(GovernedHistory):
+    """A network with an operator member, on a cluster with zones."""
+
+    cluster: ZonedKubernetes
+    opened_crowded = False
+
+    def __init__(self, nodes, zones, key=labels.ZONE, **pods):
+        super().__init__(nodes, recovery={"trustMachineDisks": True}, pods=pods)
+        self.cluster = ZonedKubernetes(self.ccf, zones, key)
+        self.cluster.settings = self.spec.pods
+
+    def observe(self, between=lambda: None):
+        hosts = self.cluster.host_views()
+        return replace(super().observe(between), hosts=hosts)
+
+    def trusted_machines(self):
+        """Return the Kubernetes nodes that run the trusted CCF nodes."""
+        trusted = self.trusted()
+        return [pod.machine for pod in self.processes() if pod.process and pod.process.node_id in trusted]
+
+    def spread(self):
+        """Return the numbers of trusted nodes in the zones, largest first."""
+        return sorted(Counter(map(self.cluster.zone, self.trusted_machines())).values(), reverse=True)
+
+    def check_no_zone_has_a_majority(self):
+        """Check a settled network on a cluster that has room for it in three zones."""
+        if self.opened_crowded and self.spec.nodes == 4:
+            return  # No spread of four nodes survives the loss of one of three zones, so the operator moves none.
+        if self.spec.nodes >= 3 and self.spread()[0] > self.spec.nodes // 2:
+            raise Violation(f"one zone holds a majority: {self.trusted_machines()}")
+
+
+@cache
+def _opened(nodes, zones, spread, hosts, without):
+    if spread == "Racks":
+        racks = [{"topologyKey": RACK, "whenUnsatisfiable": "DoNotSchedule"}]
+        history = ZonedHistory(nodes, zones, RACK, hostSpread=hosts, topologySpreadConstraints=racks)
+    else:
+        history = ZonedHistory(nodes, zones, hostSpread=hosts, zoneSpread=spread)
+    for machine in history.cluster.machines.values():
+        machine.exists = history.cluster.zone(machine.name) not in without
+    history.settle()
+    history.open()
+    history.settle()
+    assert history.is_healthy(), history.status.message
+    return history
+
+
+def opened_in_zones(nodes=3, zones="aabbcc", spread="Required", hosts="Required", without=""):
+    """Return an open network. The zones in `without` do not exist until the cluster heals."""
+    history = copy.deepcopy(_opened(nodes, zones, spread, hosts, without))
+    history.opened_crowded = bool(without)
+    history.write()
+    return history

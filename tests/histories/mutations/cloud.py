@@ -1,0 +1,249 @@
+"""The mutations that the histories of a managed cluster catch."""
+
+from __future__ import annotations
+
+from typing import Any
+from unittest.mock import ANY
+
+from ccf_operator.api.attempt_status import CandidateResult
+from ccf_operator.api.decision import Action
+from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss
+from ccf_operator.stage.reuse import Match, Reuse
+from histories.mutations.mutation import Mutation, UnitTest
+from histories.mutations.replacements import return_false, return_none, return_true
+
+
+def _losers_with_a_result(status, attempt, winner):
+    return [status.node(it.node) for it in attempt.candidates if it.tx_id is not None and it.node != winner.node]
+
+
+def _cloud(name: str, **parameters: object) -> UnitTest:
+    return UnitTest("histories.cloud.test_cloud_histories", name, parameters)
+
+
+def _tail_spoils_the_files(*, committed: Any, last: Any, until: Any, **_services: Any) -> Reuse:
+    return Reuse(Match.PROVEN, committed.seqno if until is None or last <= until else 0)
+
+
+MUTATIONS = (
+    Mutation(
+        1,
+        "every unlisted PVC counts as a restored surplus PVC",
+        "domain.status_repair.stale_status.is_restored_surplus",
+        return_true,
+        UnitTest(
+            "histories.cloud.test_volume_reuse",
+            "test_restored_surplus_pvc_blocks_a_recovery_only_if_it_is_ahead_of_the_status",
+            {"is_newer": True},
+        ),
+    ),
+    Mutation(
+        5,
+        "older volumes get candidates",
+        "domain.recovery.older_volumes.is_provably_older",
+        return_false,
+        UnitTest("histories.cloud.test_older_volumes", "test_leftover_volumes_get_no_candidates", {"count": 4}),
+    ),
+    Mutation(
+        5,
+        "a volume of a discovered configuration counts as older",
+        "domain.recovery.data_loss.assessment.configurations_to_cover",
+        lambda attempt: [(ANY, frozenset(attempt.configuration))],
+        UnitTest("histories.cloud.test_older_volumes", "test_volume_is_older_only_with_proof", {"doubt": "discovered"}),
+    ),
+    Mutation(
+        5,
+        "older volumes are never read",
+        "domain.recovery.older_volumes.may_reduce_loss",
+        return_false,
+        UnitTest(
+            "histories.cloud.test_older_volumes",
+            "test_best_older_ledger_is_offered_although_the_candidates_do_not_fit_together",
+        ),
+    ),
+    Mutation(
+        5,
+        "older candidates keep the capacity",
+        "domain.recovery.older_volumes.is_capacity_needed",
+        return_false,
+        UnitTest("histories.cloud.test_older_volumes", "test_older_candidates_give_way_when_capacity_returns"),
+    ),
+    Mutation(
+        5,
+        "a pinned older volume gets no candidate",
+        "domain.recovery.older_volumes.is_named",
+        return_false,
+        UnitTest(
+            "histories.cloud.test_older_volumes",
+            "test_decision_can_name_an_older_volume",
+            {"action": Action.PIN, "result": CandidateResult.RECOVERED},
+        ),
+    ),
+    Mutation(
+        5,
+        "the candidate in a failed zone is waited for",
+        "domain.recovery.waiting.is_grace_over",
+        return_false,
+        UnitTest("histories.cloud.test_awaited_candidates", "test_zone_failure_adds_only_seconds", {"zones": "abc"}),
+    ),
+    Mutation(
+        5,
+        "candidates are skipped while a loss is possible",
+        "domain.recovery.waiting.is_loss_ruled_out",
+        lambda _context: True,
+        UnitTest(
+            "histories.cloud.test_awaited_candidates",
+            "test_unschedulable_candidates_are_awaited_while_a_loss_is_possible",
+        ),
+    ),
+    Mutation(
+        8,
+        "a standing approval needs the older volumes",
+        "domain.recovery.older_volumes.is_provably_older",
+        return_false,
+        UnitTest("histories.cloud.test_older_volumes", "test_standing_approval_does_not_need_an_older_volume"),
+    ),
+    Mutation(
+        10,
+        "a skipped candidate need not terminate",
+        "domain.recovery.recovered_network.losers",
+        _losers_with_a_result,
+        UnitTest(
+            "histories.cloud.test_awaited_candidates",
+            "test_skipped_candidate_on_a_silent_host_keeps_the_members_from_being_asked",
+        ),
+    ),
+    Mutation(
+        5,
+        "a candidate that hangs is waited for",
+        "domain.recovery.results.judge_deadlines",
+        return_none,
+        UnitTest("histories.cloud.test_awaited_candidates", "test_hung_candidates_time_out_while_a_loss_is_possible"),
+    ),
+    Mutation(
+        11,
+        "the vote waits for a spare volume to catch up",
+        "domain.recovery.awaited_joiners.is_majority_enough",
+        lambda _context: False,
+        _cloud("test_members_are_asked_while_a_joiner_on_a_spare_volume_still_copies"),
+    ),
+    Mutation(
+        16,
+        "the only copy of dropped transactions becomes surplus",
+        "domain.volumes.dropped.updated_kept_generations",
+        lambda *_: None,
+        _cloud("test_dropped_transactions_outlive_the_reuse_of_their_volumes", event="replace nodes"),
+    ),
+    Mutation(
+        17,
+        "an uncommitted tail makes a joiner copy its whole ledger",
+        "stage.reuse.judge_reuse",
+        _tail_spoils_the_files,
+        _cloud("test_joiner_on_the_volume_of_a_late_primary_copies_nothing"),
+    ),
+    Mutation(
+        21,
+        "the only copy of dropped transactions is removed",
+        "domain.volumes.dropped.updated_kept_generations",
+        lambda *_: None,
+        _cloud("test_dropped_transactions_outlive_the_reuse_of_their_volumes", event="day"),
+    ),
+    Mutation(
+        20,
+        "a comparison is deferred without a second copy",
+        "domain.recovery.deferral.judge_deferral",
+        lambda _context, _candidate: "Deferred",
+        UnitTest("histories.cloud.test_deferral", "test_only_remaining_copy_is_compared_first"),
+    ),
+    Mutation(
+        20,
+        "the volume of a skipped candidate is not scrubbed",
+        "domain.recovery.deferral.leaves_comparison_to_scrub",
+        lambda _spec, candidate: candidate.survey is not None,
+        UnitTest("histories.cloud.test_deferral", "test_damage_on_the_volume_of_a_skipped_candidate_is_found"),
+    ),
+    Mutation(
+        21,
+        "a deferred comparison is forgotten",
+        "domain.nodes.ledger_sources.uncompared_volumes",
+        lambda _status: set(),
+        UnitTest(
+            "histories.cloud.test_deferral",
+            "test_second_disaster_before_the_comparison_deletes_nothing_and_is_repaired",
+        ),
+    ),
+    Mutation(
+        29,
+        "a new node is placed without regard to zones",
+        "domain.placement.arrivals.place_joiner",
+        lambda _context, _arrival, volumes: (next(iter(volumes), None), None),
+        UnitTest(
+            "histories.cloud.test_placement",
+            "test_a_rollout_that_begins_in_one_zone_ends_spread",
+            {"spread": "Preferred"},
+        ),
+    ),
+    Mutation(
+        29,
+        "a zone is forgotten with its last host",
+        "domain.placement.best_zones.has_narrowed",
+        lambda *_: False,
+        UnitTest(
+            "histories.cloud.test_hosts_on_demand",
+            "test_sold_out_zone_is_given_up_and_alerts_until_the_advice_is_followed",
+            {"spread": "Preferred"},
+        ),
+    ),
+    Mutation(
+        29,
+        "a rebooted host gets a new volume",
+        "domain.volumes.attachment.awaits_reboot",
+        lambda *_: False,
+        UnitTest(
+            "histories.cloud.test_hosts_on_demand", "test_rebooted_hosts_get_their_volumes_back", {"zones": "abc"}
+        ),
+    ),
+    Mutation(
+        29,
+        "a rollout removes the oldest node, wherever the new one runs",
+        "domain.placement.departures.best_to_replace",
+        lambda _context, _trusted, outgoing: outgoing.candidates,
+        UnitTest(
+            "histories.cloud.test_placement",
+            "test_a_rollout_with_one_spare_host_ends_spread",
+            {"spread": "Preferred", "nodes": 3, "zones": "abcc", "expected": [1, 1, 1]},
+        ),
+    ),
+    Mutation(
+        5,
+        "trusted disks are proof enough to skip a candidate",
+        "domain.recovery.waiting.is_loss_ruled_out",
+        lambda it: not assess_data_loss(it.status, it.attempt, it.spec.recovery).loss_possible,
+        UnitTest(
+            "histories.cloud.test_volume_faults",
+            "test_trusted_disks_do_not_skip_the_only_volume_whose_host_kept_its_power",
+        ),
+    ),
+    Mutation(
+        16,
+        "a reused volume forgets its dropped transactions",
+        "domain.volumes.dropped.updated_kept_generations",
+        lambda *_: None,
+        UnitTest(
+            "histories.cloud.test_dropped_transactions",
+            "test_only_copy_of_dropped_transactions_is_kept_after_its_volume_is_reused",
+            {"memory": "intact"},
+        ),
+    ),
+    Mutation(
+        20,
+        "a deferral outlives its second copy",
+        "domain.recovery.deferral.has_lost_second_copy",
+        lambda *_: False,
+        UnitTest(
+            "histories.cloud.test_volume_faults",
+            "test_comparison_is_deferred_only_while_a_second_copy_exists",
+            {"copies": 0},
+        ),
+    ),
+)

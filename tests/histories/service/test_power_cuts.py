@@ -1,6 +1,6 @@
 """Power cuts lose no committed transaction, unless an administrator or the terms of a standing approval allowed it.
 
-The invariants check that in every history. `test_mutations.py` breaks one rule for each of the `COUNTEREXAMPLES`.
+The invariants check that in every history. A mutation breaks one rule for each of the `COUNTEREXAMPLES`.
 """
 
 from __future__ import annotations

@@ -72,7 +72,7 @@ def anchors(page: Path) -> Iterator[str]:
 def test_blocks_are_parsed_with_their_markers_and_must_run_in_order(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("pages.ROOT", tmp_path)
+    monkeypatch.setattr("support.docs.pages.ROOT", tmp_path)
     (tmp_path / "docs").mkdir()
     (tmp_path / "docs/page.md").write_text(PAGE)
     found = [(b.line, b.section, b.language, b.text, b.runner, b.why_not) for b in blocks("page.md")]

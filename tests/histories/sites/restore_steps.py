@@ -3,10 +3,12 @@
 from copy import deepcopy
 from functools import cache
 
+from ccf_operator.contract.archive import Task
 from model.bucket_model import Connection
 from model.site_history import active_site
 from model.site_objects import back_up, restore
-from model.steps.site_steps import commit, run
+from model.steps.scenarios import is_awaiting_members, reconcile_until
+from model.steps.site_steps import commit, fence, run
 
 _active_site = cache(active_site)
 
@@ -62,3 +64,18 @@ def open_without_bucket(site):
 
 def head_of(site):
     return Connection(site.bucket).open_log().refresh_head()
+
+
+def recover_without_archiving(site):
+    """Recover a site while its archiver is stalled, and return the ledger of the service that was never archived."""
+    site.paused_tasks = {Task.ARCHIVE}
+    fence(site)
+    reconcile_until(site, lambda: is_awaiting_members(site))
+    site.accept()
+    site.pass_time(1)
+    site.submit_shares()
+    site.pass_time(1)
+    ledger = commit(site)
+    run(run(site), after=100)
+    assert head_of(site).service != site.status.service.public_key
+    return ledger

@@ -9,7 +9,15 @@ from ccf_operator.api.spec import Recovery, Restore
 from ccf_operator.contract.archive import Task
 from ccf_operator.contract.volume_annotation import read_annotation, write_annotation
 from ccf_operator.model.labels import ARCHIVE_ANNOTATION, VOLUME_ANNOTATION
-from histories.sites.restore_steps import asks_for_failover, decide, head_of, new_cluster, original, take_over
+from histories.sites.restore_steps import (
+    asks_for_failover,
+    decide,
+    head_of,
+    new_cluster,
+    original,
+    recover_without_archiving,
+    take_over,
+)
 from model.bucket_model import Bucket
 from model.ccf_model import last_tx_id
 from model.site_history import Site, active_site
@@ -34,12 +42,13 @@ def assert_continues(site, ledger):
 @pytest.mark.parametrize("disks", ["older", "of an earlier service", "of an unarchived service", "none"])
 def test_takeover_recovers_the_best_ledger_and_the_original_stays_down(name, disks):
     old, backup, ledger = original(name)
-    if "service" in disks:
-        old.paused_tasks = {Task.ARCHIVE} if "unarchived" in disks else set()
+    if disks == "of an earlier service":
         kill(old)
         old.run_to_completion()
         ledger = commit(old)
-        backup = back_up(old) if old.paused_tasks else backup
+    elif disks == "of an unarchived service":
+        ledger = recover_without_archiving(old)
+        backup = back_up(old)
     fence(old)
     old.heal()
     if disks == "none":

@@ -7,7 +7,7 @@ from datetime import timedelta
 from histories.mutations.mutation import Mutation, UnitTest
 
 
-def _empty_volumes(name: str, **parameters: object) -> UnitTest:
+def _empty_volumes(name: str, /, **parameters: object) -> UnitTest:
     return UnitTest("histories.sites.test_empty_volumes", name, parameters)
 
 
@@ -29,6 +29,15 @@ MUTATIONS = (
         "domain.adoption.volume_scan.lacks_annotated_ledger",
         lambda _observation, _claim: False,
         _empty_volumes("test_without_an_archive_no_adoption_is_offered_and_ignoring_names_the_missing_commit"),
+    ),
+    Mutation(
+        34,
+        "a takeover chooses a successor whose ledger the scan did not find",
+        "domain.archive.takeover.missing_ledgers",
+        lambda _context: {},
+        _empty_volumes(
+            "test_failover_recovers_the_archive_and_names_an_unarchived_service_that_is_missing", name="east"
+        ),
     ),
     Mutation(
         9,

@@ -8,7 +8,7 @@ import pytest
 from ccf_operator.api.decision import Action
 from ccf_operator.contract.volume_annotation import read_annotation, write_annotation
 from ccf_operator.model.labels import VOLUME_ANNOTATION
-from histories.sites.restore_steps import asks_for_failover, new_cluster, original, take_over
+from histories.sites.restore_steps import asks_for_failover, new_cluster, original, recover_without_archiving, take_over
 from model.site_history import active_site
 from model.site_objects import back_up, restore, without_files
 from model.steps.site_steps import commit, fence, run
@@ -159,3 +159,33 @@ def test_restored_status_uses_no_empty_volume_and_keeps_its_commit_for_the_next_
     assert run(run(site), after=100).status.reason == "VolumesTaken"
     site.delete_and_apply()
     assert f"up to at least {last_commit}" in run(run(site)).status.next_step
+
+
+@pytest.mark.parametrize("name", ["east", None])
+def test_failover_recovers_the_archive_and_names_an_unarchived_service_that_is_missing(name):
+    old, _, archived = original(name)
+    recover_without_archiving(old)
+    missing = f"service {old.status.service.public_key[:8]} up to at least"
+    backup = without_files(back_up(old))
+    fence(old)
+    old.heal()
+    new = run(run(new_cluster(old, backup)))
+    assert asks_for_failover(new)
+    assert missing in " ".join(new.status.archive.possible_loss)
+    take_over(new).run_to_completion(decides=True)
+    assert new.leader().log[: len(archived)] == archived
+    assert missing in new.status.service.approved_loss
+
+
+def test_final_annotation_of_an_earlier_release_is_not_reported_as_the_content_of_the_volume():
+    site, _, _ = restored(has_archive=False, final=True, claim_uid=None)
+    (volume,) = site.status.orphaned_volumes.volumes
+    assert "The PVC's annotation records a ledger" in volume.shows
+
+
+def test_adoption_does_not_confirm_the_annotation_of_an_earlier_release():
+    site, _, _ = restored(claim_uid=None)
+    decide(site, Action.ADOPT)
+    site.delete_and_apply()
+    (volume,) = run(run(site)).status.orphaned_volumes.volumes
+    assert "The volume has a ledger" not in volume.shows

@@ -457,7 +457,7 @@ def _describe(context: ReadOnlyContext, claim: ClaimView, known: OrphanedVolume 
     backup = backup_on(context, claim) if ledger is not None else None
     shows = [f"The volume holds {describe_backup(backup)}."] if backup is not None else []
     shows += [backup.warning] if backup is not None and backup.warning is not None else []
-    shows += _describe_annotation(annotation, is_confirmed=is_scanned(claim)) if annotation is not None else ()
+    shows += _describe_annotation(annotation, is_final=is_scanned(claim)) if annotation is not None else ()
     failure = None
     if is_scanned(claim):
         since = None
@@ -491,14 +491,15 @@ def _is_being_scanned(context: ReadOnlyContext, claim: ClaimView, known: Orphane
     )
 
 
-def _describe_annotation(annotation: VolumeAnnotation, *, is_confirmed: bool) -> Iterator[str]:
+def _describe_annotation(annotation: VolumeAnnotation, *, is_final: bool) -> Iterator[str]:
     if alive := [name for name, sighting in (annotation.sightings or {}).items() if not sighting.ended]:
         yield (
             f"These nodes were still running after their Kubernetes nodes were declared lost: {', '.join(alive)}. "
             "Stop them or power off their hosts before you adopt the volume, or a recovery can fork the service."
         )
     lineage = "generation" if len(annotation.lineage) == 1 else "generations"
-    subject = "The volume has" if is_confirmed else "The PVC's annotation records"
+    # An annotation of release 0.5.0 or earlier does not name its PVC, so it may have been copied without the files.
+    subject = "The volume has" if is_final and annotation.claim_uid is not None else "The PVC's annotation records"
     yield f"{subject} a ledger in {lineage} {', '.join(map(str, annotation.lineage))}."
     recoveries = counted(annotation.recovery_count, "time")
     yield f"It belongs to service {(annotation.service_key or '')[:8]}… (recovered {recoveries})."

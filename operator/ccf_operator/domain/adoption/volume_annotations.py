@@ -94,6 +94,7 @@ def annotation_of(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnot
         known = None
     writer = _last_writer(status, volume, known)
     current = status.configuration
+    written_on = volume.uid if status.adopted is None else None  # An adopted PVC may be an empty copy.
     return VolumeAnnotation(
         network_uid=context.uid,
         copied_from=status.copied_from,
@@ -110,7 +111,7 @@ def annotation_of(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnot
         disk_kept=writer.disk_kept,
         cached_on=writer.cached_on,
         write_risk=writer.write_risk,
-        claim_uid=(known.claim_uid if known is not None else None) or volume.uid,
+        claim_uid=(known.claim_uid if known is not None else None) or written_on,
         configuration=current if current is not None and current.service == service.public_key else None,
         versions=service.versions,
         high_water_mark=mark.tx_id if mark is not None and mark.service == service.public_key else None,

@@ -23,13 +23,11 @@ def possible_loss(context: ReadOnlyContext) -> list[str]:
     """Return what a Failover decision approves."""
     site = context.site
     service = context.status.service
-    if site.unclaimed is None:
-        return [*_unarchived_loss(site, None), *_local_branches(context, kept=None), *_fork_risks(site)]
-    if service.opened_at is not None and service.public_key is not None:
+    if site.unclaimed is not None and service.opened_at is not None and service.public_key is not None:
         archived = _archived_branch(site.unclaimed.service, site.unclaimed.tx_id, kept=service.public_key)
         return [archived, *_unarchived_loss(site, None), *_fork_risks(site)]
-    found = [*_unarchived_loss(site, None), *_fork_risks(site)]
-    if service.public_key is not None:
+    found = [*_unarchived_loss(site, None), *_local_branches(context, kept=None), *_fork_risks(site)]
+    if site.unclaimed is not None and service.public_key is not None:
         found.append(
             f"The new service {service.public_key[:8]} is discarded. If the members open it in the meantime, "
             "everything that it commits is lost."

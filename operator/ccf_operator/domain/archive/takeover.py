@@ -14,7 +14,7 @@ from datetime import datetime, timedelta
 
 from ccf_operator.api.site_status import Promotion
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
-from ccf_operator.domain.adoption.orphaned_volumes import annotations_of, orphaned_claims
+from ccf_operator.domain.adoption.orphaned_volumes import annotations_of, missing_ledgers, orphaned_claims
 from ccf_operator.domain.adoption.volume_annotations import annotation_changes
 from ccf_operator.domain.adoption.volume_scan import is_scanned, scan_failure
 from ccf_operator.domain.archive.memory import memory_changes
@@ -61,7 +61,15 @@ def _ledger_of_service_to_recover(
     is_restored_backup = latest is not None and latest.backup is not None
     if is_restored_backup and prefers_backup(context, promotion):
         return latest
-    return _latest(ledger for volume, ledger in ledgers.items() if _continues(context, promotion, volume, ledger))
+    # A later service replaces the archive's, so it counts only if its ledger may exist. For the archive's own service,
+    # the annotation of an empty volume is still evidence of commits.
+    missing = missing_ledgers(context)
+    return _latest(
+        ledger
+        for volume, ledger in ledgers.items()
+        if ledger.service_key == promotion.service
+        or (volume not in missing and _is_unarchived_successor(context, promotion, volume, ledger))
+    )
 
 
 def _latest(ledgers: Iterable[VolumeAnnotation]) -> VolumeAnnotation | None:
@@ -78,10 +86,10 @@ def prefers_backup(context: ReadOnlyContext, promotion: Promotion) -> bool:
     return not context.spec.restore.wants_latest
 
 
-def _continues(context: ReadOnlyContext, promotion: Promotion, volume: str, ledger: VolumeAnnotation) -> bool:
-    """Return whether a volume holds the archive's service, or a successor that this site opened but never archived."""
-    if ledger.service_key == promotion.service:
-        return True
+def _is_unarchived_successor(
+    context: ReadOnlyContext, promotion: Promotion, volume: str, ledger: VolumeAnnotation
+) -> bool:
+    """Return whether a volume holds a successor of the archive's service that this site opened but never archived."""
     memory = memory_on(context.observation.claims[volume])
     if memory is None:
         return False
@@ -99,13 +107,14 @@ def unscanned_volumes(context: ReadOnlyContext) -> list[ClaimView]:
     """Return the PVCs that must be scanned before the choice.
 
     A local volume may hold a later service than its annotation shows. An earlier follower's volume has no annotation.
+    If a scan did not find the annotated ledger, its pod is the only evidence of that, and must stay.
     """
     promotion = context.status.promotion
     if promotion is None or promotion.claimed_at is None or not context.status.is_standby:
         return []
-    local = local_volumes(context, promotion)
+    annotated = local_volumes(context, promotion) | missing_ledgers(context)
     unscanned = (claim for claim in orphaned_claims(context) if not is_scanned(claim))
-    return [claim for claim in unscanned if claim.name in local or _is_from_earlier_follower(context, claim)]
+    return [claim for claim in unscanned if claim.name in annotated or _is_from_earlier_follower(context, claim)]
 
 
 def _is_from_earlier_follower(context: ReadOnlyContext, claim: ClaimView) -> bool:

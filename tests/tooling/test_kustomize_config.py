@@ -11,6 +11,7 @@ NAMED_BY_THE_OPERATOR = {
     "spec/restoreDrill/backup",
     "spec/rollout/replace",
     "spec/schedule/name",
+    "spec/stoppedNodes",
     "spec/volume",
 }
 

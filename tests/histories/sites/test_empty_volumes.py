@@ -173,6 +173,7 @@ def test_failover_recovers_the_archive_and_names_an_unarchived_service_that_is_m
     assert asks_for_failover(new)
     assert missing in " ".join(new.status.archive.possible_loss)
     take_over(new).run_to_completion(decides=True)
+    assert new.status.phase == "Running"
     assert new.leader().log[: len(archived)] == archived
     assert missing in new.status.service.approved_loss
 

@@ -151,7 +151,7 @@ _MUTATIONS = {
     ),
     "a takeover ignores local volumes": (
         _script("west awaits members", "repair", "run", "failover", "run"),
-        {f"{_DOMAIN}.archive.takeover._continues": lambda *_: False},
+        {f"{_DOMAIN}.archive.takeover._ledger_of_service_to_recover": lambda *_: None},
         "better ledger in the volumes",
     ),
     "a failover token never expires": (

@@ -82,6 +82,12 @@ class Settings(BaseSettings):
         validation_alias="CCF_OPERATOR_ALLOWED_SECRETS",
         description="comma-separated NAMESPACE/NAME patterns of the Secrets that pods may use, or none",
     )
+    has_patch_guard: bool = Field(
+        default=False,
+        validation_alias="CCF_OPERATOR_PATCH_GUARD",
+        description="true if an admission policy refuses the operator's pod updates that would stop a node, or false "
+        "to try each such update in a dry run first",
+    )
     cluster_domain: str = Field(
         default="cluster.local", validation_alias="CCF_OPERATOR_CLUSTER_DOMAIN", description="the cluster's DNS domain"
     )

@@ -124,7 +124,7 @@ async def test_recovery_attempt_continues_after_an_api_server_restart(world: Wor
 
 @pytest.mark.extended
 async def test_recovery_attempt_continues_after_etcd_hangs(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Gateway, "connect", functools.partial(Gateway.connect, call_timeout=2.0))
+    monkeypatch.setattr(Gateway, "connect", functools.partial(Gateway.connect, call_timeout=2.0, write_timeout=2.0))
     operator = await world.operator()
     await world.open()
     await world.write()

@@ -309,6 +309,6 @@ def unreachable_kubeconfig(control_plane: ControlPlane, tmp_path: Path) -> Path:
 
 
 async def test_unreachable_api_server_raises_unavailable(unreachable_kubeconfig: Path) -> None:
-    async with await Gateway.connect(str(unreachable_kubeconfig), call_timeout=2.0) as gateway:
+    async with await Gateway.connect(str(unreachable_kubeconfig), call_timeout=2.0, write_timeout=2.0) as gateway:
         with pytest.raises(Unavailable):
             await gateway.get_pod("default", "x")

@@ -101,7 +101,9 @@ async def test_stalled_operator_does_not_republish_the_old_service_certificate(
     world: World, method: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """One operator stalls for a whole recovery, just before it publishes the old service's certificate."""
-    monkeypatch.setattr(Gateway, "connect", functools.partial(Gateway.connect, call_timeout=4 * PATIENCE))
+    monkeypatch.setattr(
+        Gateway, "connect", functools.partial(Gateway.connect, call_timeout=4 * PATIENCE, write_timeout=4 * PATIENCE)
+    )
     path = f"/api/v1/namespaces/{world.namespace}/configmaps/bank-service-identity"
     held, go = asyncio.Event(), asyncio.Event()
 

@@ -13,7 +13,7 @@ import aiohttp
 from kubernetes.aio.utils import DEFAULT_RETRY, on_error
 
 from ccf_operator.kube.errors import Conflict, Invalid, NotFound, Unavailable, from_answer
-from ccf_operator.kube.request_queue import RequestQueue
+from ccf_operator.kube.request_queue import Lane, RequestQueue
 from ccf_operator.model import labels
 
 Raw = dict[str, Any]
@@ -45,6 +45,12 @@ _RESOURCES = {
 }
 """The API version and the plural of each kind that the operator uses."""
 _PAGE = 500
+
+WRITE_TIMEOUT = 40.0
+"""The seconds to wait for a write. The API server gives admission webhooks up to 34 s, and then responds itself.
+
+If the operator gave up earlier, the API server would abandon a write that a webhook only delays.
+"""
 
 
 class Outcome(StrEnum):
@@ -78,16 +84,24 @@ def is_out_of_date(error: Exception) -> bool:
     return isinstance(error, (Conflict, Invalid))
 
 
+def _lane_of(method: str, path: str) -> Lane:
+    """Return the lane of a request. A late renewal of the Lease is useless, so it has the limits of a read."""
+    resource = path.partition("/namespaces/")[2].split("/")[1:2]
+    if method == "GET" or resource == ["leases"]:
+        return Lane.READS
+    return Lane.POD_WRITES if resource == ["pods"] else Lane.OTHER_WRITES
+
+
 class ApiRequests:
     """Sends requests to the API server through a `RequestQueue`. A request's timeout starts when it leaves the queue.
 
     Requests raise only `KubeError` (see `kube.errors`).
     """
 
-    def __init__(self, client: Any, call_timeout: float, answered: Answered) -> None:
-        """`client` comes from `kube.connection.connect`. `call_timeout` is in seconds."""
+    def __init__(self, client: Any, call_timeout: float, write_timeout: float, answered: Answered) -> None:
+        """`client` comes from `kube.connection.connect`. The timeouts for reads and for writes are in seconds."""
         self._client = client
-        self._timeout = call_timeout
+        self._read_timeout, self._write_timeout = call_timeout, write_timeout
         self._answered = answered
         self._turns = RequestQueue()
 
@@ -250,8 +264,10 @@ class ApiRequests:
         accept: str = "application/json",
     ) -> tuple[int, bytes]:
         """Return the HTTP status and body of a successful response. Raises KubeError otherwise."""
+        lane = _lane_of(method, path)
+        timeout = self._read_timeout if lane is Lane.READS else self._write_timeout
         try:
-            async with self._turns.turn(), asyncio.timeout(self._timeout):
+            async with self._turns.turn(lane), asyncio.timeout(timeout):
                 request = await self._client.param_serialize(
                     method,
                     path,
@@ -260,15 +276,11 @@ class ApiRequests:
                     body=body,
                     auth_settings=["BearerToken"],
                 )
-                answer = await self._client.call_api(
-                    *request, _request_timeout=aiohttp.ClientTimeout(total=self._timeout)
-                )
+                answer = await self._client.call_api(*request, _request_timeout=aiohttp.ClientTimeout(total=timeout))
                 content: bytes = await answer.read()
         except TimeoutError as error:
             self._answered(method, 0)
-            raise Unavailable(
-                f"The API server did not respond to {method} {path} within {self._timeout:g} s."
-            ) from error
+            raise Unavailable(f"The API server did not respond to {method} {path} within {timeout:g} s.") from error
         except (aiohttp.ClientError, OSError) as error:
             self._answered(method, 0)
             raise Unavailable(f"The request {method} {path} failed: {type(error).__name__}: {error}") from error

@@ -17,6 +17,7 @@ from kubernetes.aio.client.api_client import ApiClient
 from kubernetes.aio.client.configuration import Configuration
 from kubernetes.aio.client.rest import RESTClientObject
 
+from ccf_operator.kube.request_queue import CONNECTIONS
 from ccf_operator.runtime.proxies import proxy_for
 
 _IN_CLUSTER_TOKEN = Path("/var/run/secrets/kubernetes.io/serviceaccount/token")
@@ -90,6 +91,7 @@ async def _configuration(kubeconfig: str | None, context: str | None) -> Any:
         await loader.load_kube_config(
             config_file=path, context=context, client_configuration=configuration, persist_config=False
         )
+    configuration.connection_pool_maxsize = CONNECTIONS
     configuration.disable_strict_ssl_verification = True  # See `runtime.tls.without_strict_profile`.
     configuration.client_session_kwargs = {"trust_env": False}  # aiohttp's rules for NO_PROXY are not kubectl's.
     # As in kubectl, a kubeconfig's proxy-url overrides all variables.

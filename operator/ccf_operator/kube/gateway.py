@@ -17,7 +17,15 @@ from typing import Any, Literal, Self
 
 from kubernetes.aio.utils import DEFAULT_RETRY, on_error
 
-from ccf_operator.kube.api_requests import Answered, ApiRequests, Outcome, Raw, is_out_of_date, resource_path
+from ccf_operator.kube.api_requests import (
+    WRITE_TIMEOUT,
+    Answered,
+    ApiRequests,
+    Outcome,
+    Raw,
+    is_out_of_date,
+    resource_path,
+)
 from ccf_operator.kube.applied import is_as_applied, with_digest
 from ccf_operator.kube.connection import connect
 from ccf_operator.kube.errors import (
@@ -57,11 +65,15 @@ class Gateway(ApiRequests):
         client: Any,
         *,
         call_timeout: float = 10.0,
+        write_timeout: float = WRITE_TIMEOUT,
         identity: str = "ccf-operator",
         answered: Answered = lambda _method, _code: None,
     ) -> None:
-        """`client` comes from `connect`. `call_timeout` is in seconds. `identity` is the reporter of Events."""
-        super().__init__(client, call_timeout, answered)
+        """`client` comes from `connect`. `identity` is the reporter of Events.
+
+        `call_timeout` limits reads and requests for the Lease, and `write_timeout` all other writes, in seconds.
+        """
+        super().__init__(client, call_timeout, write_timeout, answered)
         self._identity = identity
 
     @classmethod
@@ -70,11 +82,13 @@ class Gateway(ApiRequests):
         kubeconfig: str | None = None,
         *,
         call_timeout: float = 10.0,
+        write_timeout: float = WRITE_TIMEOUT,
         identity: str = "ccf-operator",
         answered: Answered = lambda _method, _code: None,
     ) -> Self:
         """Return a gateway with a new connection. See `kube.connection.connect` for how credentials are chosen."""
-        return cls(await connect(kubeconfig), call_timeout=call_timeout, identity=identity, answered=answered)
+        client = await connect(kubeconfig)
+        return cls(client, call_timeout=call_timeout, write_timeout=write_timeout, identity=identity, answered=answered)
 
     async def close(self) -> None:
         """Close the connections."""

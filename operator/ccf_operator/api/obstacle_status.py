@@ -54,6 +54,8 @@ class ObstacleReason(StrEnum):
     SIDECAR_OMITTED = "SidecarOmitted"
     SECURITY_POLICY_UNUSABLE = "SecurityPolicyUnusable"
     UNAVAILABLE = "Unavailable"
+    SLOW_WRITES = "SlowWrites"
+    POD_REWRITTEN = "PodRewritten"
     UNSCHEDULABLE = "Unschedulable"
     CORDONED = "Cordoned"
     IMAGE_PULL_BACK_OFF = "ImagePullBackOff"

@@ -56,6 +56,8 @@ _API, _STORAGE, _SCHEDULER, _KUBELET, _CCF, _NETWORK = (
 
 _in_namespace = partial(kubectl_command, namespace="{namespace}")
 
+LIST_WEBHOOKS = kubectl_command("get", "validatingwebhookconfigurations,mutatingwebhookconfigurations", "-o", "wide")
+
 _POLICIES = kubectl_command("get", "networkpolicy", "-n", "{namespace}")
 _LOGS = _in_namespace("logs", "{name}", "-c", "ccf")
 _GROW = (
@@ -70,7 +72,7 @@ ADVICE: tuple[Advice, ...] = (
         ObstacleReason.WEBHOOK_FAILED,
         "The API server could not call an admission webhook whose `failurePolicy` is `Fail`.",
         "Repair the admission webhook {webhook}, or delete its configuration. To list the configurations, run:",
-        kubectl_command("get", "validatingwebhookconfigurations,mutatingwebhookconfigurations", "-o", "wide"),
+        LIST_WEBHOOKS,
     ),
     Advice(
         _API,
@@ -259,6 +261,23 @@ ADVICE: tuple[Advice, ...] = (
         ObstacleReason.UNAVAILABLE,
         "The API server, or a service that it depends on, is failing.",
         "The operator retries automatically. If the problem lasts, check the log of the API server.",
+    ),
+    Advice(
+        _API,
+        ObstacleReason.SLOW_WRITES,
+        "A write to the API server took more than five seconds, or timed out. The likely cause is an admission webhook "
+        "that does not respond. The operator continues, but more slowly.",
+        "Check that the cluster's admission webhooks are running. To list their configurations, run:",
+        LIST_WEBHOOKS,
+    ),
+    Advice(
+        _API,
+        ObstacleReason.POD_REWRITTEN,
+        "Mutating admission changes the image, the deadline or an immutable field of the pod in each update. The "
+        "operator cannot change the pod's metadata without stopping its node, so it leaves the pod unchanged.",
+        "Limit the mutating webhook or policy to the operation CREATE, or exempt the network's pods from it. The "
+        "operator automatically replaces a node that lacks a label that it needs. To list the mutating webhooks, run:",
+        kubectl_command("get", "mutatingwebhookconfigurations"),
     ),
     Advice(
         _SCHEDULER,

@@ -164,6 +164,8 @@ class PodView:
     """The port of the node's interface for joiners, if it has one."""
     others: Mapping[str, ContainerView] = field(default_factory=dict)
     """The containers that other software has injected into the pod."""
+    may_exit: frozenset[str] = frozenset()
+    """The init containers, and the containers that the kubelet always restarts. The pod can be Ready after an exit."""
     sidecars: Mapping[str, ContainerView] = field(default_factory=dict)
     """The containers from `spec.pods.sidecars`."""
     has_deadline: bool = False

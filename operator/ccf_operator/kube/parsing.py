@@ -175,6 +175,7 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
         message=status.get("message") or "",
         disruption=_disruption(status),
         others=_injected_containers(status, sidecars),
+        may_exit=_containers_that_may_exit(spec),
         sidecars={name: container_view(containers, name) for name in sorted(sidecars)},
         has_deadline=spec.get("activeDeadlineSeconds") == _STOP_DEADLINE_SECONDS,
         spec_digest=spec_digest(raw),
@@ -369,6 +370,11 @@ def _injected_containers(status: Mapping[str, Any], sidecars: set[str]) -> dict[
     expected = {STAGE, CCF, SYNC, SENDER, *SCANNERS, *sidecars}
     names = {str(one.get("name")) for one in reported} - expected
     return {name: container_view(reported, name) for name in sorted(names)}
+
+
+def _containers_that_may_exit(spec: Mapping[str, Any]) -> frozenset[str]:
+    restarted = (one for one in spec.get("containers") or () if one.get("restartPolicy") == "Always")
+    return frozenset(str(one.get("name")) for one in (*(spec.get("initContainers") or ()), *restarted))
 
 
 def service_view(raw: Mapping[str, Any]) -> KubeServiceView:

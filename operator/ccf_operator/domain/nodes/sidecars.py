@@ -2,6 +2,8 @@
 
 A sidecar that outlives CCF keeps the pod's volume, quota and place on its Kubernetes node. A sidecar that is not
 running makes the pod unready, which would remove a working node from the Services.
+
+The readiness of an injected container always counts, because it may be a proxy that carries the node's traffic.
 """
 
 from __future__ import annotations
@@ -12,7 +14,7 @@ from ccf_operator.api.node_status import NodeRecord, PodState
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, LabelPod, StopSidecars
 from ccf_operator.domain.nodes.liveness import is_selected_by_service
-from ccf_operator.domain.observation import FINAL_PHASES, Observation, PodView
+from ccf_operator.domain.observation import FINAL_PHASES, Observation, PodView, Terminated
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model import labels
 from ccf_operator.model.text import printable_line
@@ -47,6 +49,16 @@ def may_await_sidecar_volume(context: ReadOnlyContext, joiner: NodeRecord) -> bo
     has_volume = any(volume.empty_dir is None and volume.name not in for_ccf for volume in pods.volumes)
     failures = (record.ended.at for record in context.status.nodes if record.joined_at and record.ended)
     return has_volume and joiner.state is PodState.ATTACHING and any(joiner.planned_at < at for at in failures)
+
+
+def exited_sidecars(pod: PodView) -> dict[str, Terminated]:
+    """Return the sidecars and injected containers that have exited permanently while CCF is running."""
+    containers = {**pod.sidecars, **pod.others} if pod.ccf.running else {}
+    return {
+        name: container.terminated
+        for name, container in containers.items()
+        if container.terminated is not None and name not in pod.may_exit
+    }
 
 
 def describe_idle_containers(pod: PodView) -> str:

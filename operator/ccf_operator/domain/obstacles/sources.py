@@ -21,6 +21,7 @@ from ccf_operator.domain.membership.known_to_primary import describe_unregistere
 from ccf_operator.domain.nodes import unresponsive
 from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.nodes.published_names import describe_missing_record, joiners_without_record
+from ccf_operator.domain.nodes.sidecars import exited_sidecars
 from ccf_operator.domain.nodes.termination import describe_ccf_failure, found_no_room
 from ccf_operator.domain.nodes.unexpected_answers import as_unusable, overdue_answers, request_of
 from ccf_operator.domain.nodes.unresponsive import REPORTED_AFTER
@@ -175,13 +176,18 @@ def _reports_sidecars(context: ReadOnlyContext) -> bool:
 
 
 def _exited_sidecars(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """Yield the user's sidecars that have exited while CCF is running."""
-    for pod in _wanted_pods(context):
-        for name, sidecar in pod.sidecars.items() if _reports_sidecars(context) else ():
-            if pod.ccf.running and (end := sidecar.terminated) is not None:
-                message = f"Sidecar {name} exited with code {end.exit_code} ({end.reason}), and is not restarted."
-                reason = ObstacleReason.SIDECAR_EXITED
-                yield _obstacle(context.now, ObstacleSource.KUBELET, f"Pod {pod.name}", reason, message, name)
+    """Yield the sidecars and injected containers that have exited while their node is running."""
+    if not _reports_sidecars(context):
+        return
+    for pod in (pod for pod in _wanted_pods(context) if kind_of(pod) is None):
+        # A pod keeps only its first obstacle of each reason. An injected container matters most, so it comes first.
+        for name, end in sorted(exited_sidecars(pod).items(), key=lambda item: item[0] in pod.sidecars):
+            exited = f"exited with code {end.exit_code} ({end.reason}), and is not restarted."
+            message = f"Sidecar {name} {exited}"
+            if name in pod.others:
+                message = f"The injected container {name} {exited} The pod is not Ready, so it gets no clients."
+            reason = ObstacleReason.SIDECAR_EXITED
+            yield _obstacle(context.now, ObstacleSource.KUBELET, f"Pod {pod.name}", reason, message, name)
 
 
 def _not_ready(context: ReadOnlyContext) -> Iterator[Obstacle]:
@@ -191,6 +197,8 @@ def _not_ready(context: ReadOnlyContext) -> Iterator[Obstacle]:
         condition = pod.not_ready if pod is not None and not pod.deleting and pod.ccf.running else None
         if condition is None or answers is None or not record.serving or record.stop is not None:
             continue
+        if pod is not None and _reports_sidecars(context) and exited_sidecars(pod).keys() & pod.others.keys():
+            continue  # `_exited_sidecars` reports the cause, and its advice has the repair.
         if context.now - (condition.since or context.now) >= REPORTED_AFTER:
             message = f"The pod is not Ready, so Services send no clients to it{_quoted(condition.message)}"
             reason = condition.reason or "NotReady"

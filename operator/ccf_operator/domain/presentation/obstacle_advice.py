@@ -358,8 +358,10 @@ ADVICE: tuple[Advice, ...] = (
     Advice(
         _KUBELET,
         ObstacleReason.SIDECAR_EXITED,
-        "A container from `spec.pods.sidecars` has exited. The node continues without it.",
-        "Correct spec.pods.sidecars, or list the node in spec.rollout.replace. To find the cause, run:",
+        "A container from `spec.pods.sidecars`, or an injected container, has exited. The node continues without a "
+        "sidecar from the spec. Without an injected container, its pod is not Ready and gets no clients.",
+        "Fix what made container {container} exit, in spec.pods.sidecars or in the software that injects it. Then add "
+        "{name} to spec.rollout.replace, so that the operator replaces the node. To find the cause, run:",
         _in_namespace("logs", "{name}", "-c", "{container}"),
     ),
     Advice(

@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 
 import pytest
 
@@ -97,3 +98,26 @@ def test_status_quotes_no_variable_that_the_pod_spec_does_not_show():
     ended = {"exitCode": 137, "message": ENVIRONMENT}
     pod = parsed([{"name": "ccf", "state": {"terminated": ended}}], containers=[{"name": "ccf"}])
     assert "hunter2" not in prove_node_termination(given.record("a"), pod, None, given.at(0), None).message
+
+
+@pytest.mark.parametrize(
+    ("section", "fields", "exit_code", "is_reported"),
+    [
+        pytest.param("containers", {}, 1, True, id="failed"),
+        pytest.param("containers", {}, 0, True, id="completed, which also makes the pod unready"),
+        pytest.param("containers", {"restartPolicy": "Always"}, 1, False, id="restarted"),
+        pytest.param("initContainers", {}, 0, False, id="completed init container"),
+        pytest.param("initContainers", {"restartPolicy": "Always"}, 1, False, id="native sidecar"),
+    ],
+)
+def test_exit_of_an_injected_container_is_reported_if_it_leaves_the_pod_unready(
+    section, fields, exit_code, is_reported
+):
+    status = {"containerStatuses": [{"name": "ccf", "ready": True, "state": {"running": {}}}]}
+    exited = {"name": "mesh", "state": {"terminated": {"exitCode": exit_code}}}
+    status.setdefault(f"{section[:-1]}Statuses", []).append(exited)
+    spec = {section: [{"name": "mesh", **fields}]}
+    pod = pod_view({"metadata": {"name": "a", "uid": "uid-a"}, "spec": spec, "status": status})
+    context = given.context(given.status(given.record("a")), pods={"a": replace(pod, owner_uid=given.UID)})
+    assert [(one.reason, one.culprit) for one in find_obstacles(context)] == [("SidecarExited", "mesh")] * is_reported
+    assert not pod.ready

@@ -215,7 +215,9 @@ class Candidate(StatusModel):
         default=None, description="Time when the candidate stopped responding after it had recovered its ledger."
     )
     tries: Internal[int] = Field(
-        default=0, description="Number of this candidate's nodes that terminated for a reason unrelated to the ledger."
+        default=0,
+        description="Number of this candidate's nodes that terminated for a reason unrelated to the ledger. After a "
+        "pod that could not start, the number is at most four.",
     )
     aborts: int | None = Field(
         default=None,

@@ -141,16 +141,17 @@ def _is_being_placed(record: NodeRecord, now: datetime) -> bool:
 
 
 def may_plan_joiner(context: ReadOnlyContext, spec: CCFNetworkSpec) -> bool:
-    """Return whether a joiner may be planned now.
-
-    The backoff after a failure does not apply once the spec has changed.
-    """
-    failures = context.status.join_failures
+    """Return whether a joiner may be planned now."""
     goes_back = spec is not context.spec  # The fallback uses an image that the network has already run.
     if context.observation.namespace_terminating or not (goes_back or may_start_joiner(context)):
         return False
-    if not has_usable_policy(context, spec):
-        return False
+    return has_usable_policy(context, spec) and backoff_end(context, spec) is None
+
+
+def backoff_end(context: ReadOnlyContext, spec: CCFNetworkSpec) -> datetime | None:
+    """Return when the delay after a failed joiner ends, or None if it has ended or the spec has changed."""
+    failures = context.status.join_failures
     if failures is None or failures.spec_digest not in (None, pod_spec_digest(spec)):
-        return True
-    return context.now - failures.last_at >= NODE_BACKOFF.delay(failures.count)
+        return None
+    end = failures.last_at + NODE_BACKOFF.delay(failures.count)
+    return end if context.now < end else None

@@ -20,6 +20,9 @@ from ccf_operator.domain.observation import FINAL_PHASES, MachineView, PodView, 
 
 MESSAGE_LIMIT = 500
 
+_QUOTED_LIMIT = 200
+"""How many characters from the end of a termination message other messages quote."""
+
 MACHINE_EVIDENCE = frozenset({TerminationEvidence.OUT_OF_SERVICE, TerminationEvidence.MACHINE_DELETED})
 """The evidence that rests on a declaration about a Kubernetes node, used when the kubelet cannot report."""
 
@@ -28,6 +31,9 @@ OUT_OF_MEMORY = "OOMKilled"
 
 _COULD_NOT_START = frozenset({"StartError", "ContainerCannotRun"})
 """The reasons that container runtimes report when they cannot start the process, for example for a missing command."""
+
+_START_ERROR_EXIT_CODE = 128
+"""The exit code that comes with those reasons. A recorded failure of `stage` keeps only the code."""
 
 _CLAIMED = frozenset({ExitCode.CLAIMED, ExitCode.OUTDATED})
 """The exit codes of `stage` for a generation that a node has already used, or that is not the newest on the volume.
@@ -166,6 +172,12 @@ def describe_termination(ended: Ended) -> str:
     return ", ".join(parts)
 
 
+def failed_to_start(ended: Ended) -> bool:
+    """Return whether a pod failed for a reason outside `stage` and CCF, such as an injected init container."""
+    has_stage_failed = ended.never_ran is NeverRan.STAGE_FAILED and ended.exit_code != _START_ERROR_EXIT_CODE
+    return ended.evidence is TerminationEvidence.NEVER_STARTED and not has_stage_failed
+
+
 def found_no_room(ended: Ended) -> bool:
     """Return whether the `stage` container failed because the volume had too little disk space."""
     return ended.never_ran is NeverRan.STAGE_FAILED and ended.exit_code == ExitCode.NO_ROOM
@@ -265,18 +277,29 @@ def _rejected(pod: PodView, now: datetime) -> Ended | None:
         evidence=TerminationEvidence.NEVER_STARTED,
         at=now,
         reason=pod.reason or ("StagingPodDeleted" if pod.has_finished_staging else pod.phase),
-        message=(pod.message or _failure_of_others(pod))[-MESSAGE_LIMIT:] or None,
+        message=(pod.message or describe_injected_failure(pod))[-MESSAGE_LIMIT:] or None,
     )
 
 
-def _failure_of_others(pod: PodView) -> str:
-    """Describe the failed containers that other software injected into the pod."""
-    failed = ((name, one.terminated) for name, one in pod.others.items() if one.terminated is not None)
-    return " ".join(
-        f"Container {name} exited with code {end.exit_code}{describe_last_message(end.message) or '.'}"
-        for name, end in failed
-        if end.exit_code != 0
-    )
+def failed_injected_container(pod: PodView) -> tuple[str, Terminated] | None:
+    """Return the injected container that failed. The kubelet then stops the native sidecars, so those come last."""
+    exits = ((name, one.terminated) for name, one in pod.others.items() if one.terminated is not None)
+    failed = [(name, end) for name, end in exits if end.exit_code != 0]
+    return min(failed, key=lambda item: _was_stopped(item[1]), default=None)
+
+
+def _was_stopped(end: Terminated) -> bool:
+    return end.exit_code in _EXTERNAL_STOP_EXIT_CODES and not end.is_out_of_memory
+
+
+def describe_injected_failure(pod: PodView) -> str:
+    """Describe the injected container that failed, or return "". The text is short enough to be quoted in full."""
+    if (failed := failed_injected_container(pod)) is None:
+        return ""
+    name, end = failed
+    exited = f"The injected container {name} exited with code {end.exit_code}"
+    output = end.message.strip()[len(exited) + len(": ") - _QUOTED_LIMIT :]
+    return f"{exited}: {output}" if output else f"{exited}."
 
 
 def _may_be_running(pod: PodView) -> bool:
@@ -346,7 +369,7 @@ def describe_last_message(message: str | None) -> str:
     if not message:
         return ""
     report = parse_report(message)
-    return f": {report.error if report is not None and report.error is not None else message[-200:]}"
+    return f": {report.error if report is not None and report.error is not None else message[-_QUOTED_LIMIT:]}"
 
 
 def describe_ccf_failure(ended: Ended) -> str | None:

@@ -22,7 +22,12 @@ from ccf_operator.domain.nodes import unresponsive
 from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.nodes.published_names import describe_missing_record, joiners_without_record
 from ccf_operator.domain.nodes.sidecars import exited_sidecars
-from ccf_operator.domain.nodes.termination import describe_ccf_failure, found_no_room
+from ccf_operator.domain.nodes.termination import (
+    describe_ccf_failure,
+    describe_injected_failure,
+    failed_injected_container,
+    found_no_room,
+)
 from ccf_operator.domain.nodes.unexpected_answers import as_unusable, overdue_answers, request_of
 from ccf_operator.domain.nodes.unresponsive import REPORTED_AFTER
 from ccf_operator.domain.observation import PodView
@@ -168,6 +173,16 @@ def _injected_containers(context: ReadOnlyContext) -> Iterator[Obstacle]:
                     message,
                     name,
                 )
+
+
+def _failed_init_containers(context: ReadOnlyContext) -> Iterator[Obstacle]:
+    """Yield the injected containers that made a helper pod fail. For a node, its termination names the container."""
+    for pod in _wanted_pods(context):
+        has_run = any(one.terminated is not None for one in (pod.stage, pod.ccf, pod.scanner, pod.sender))
+        if pod.phase != "Failed" or pod.reason or has_run or (failed := failed_injected_container(pod)) is None:
+            continue
+        reason, message = ObstacleReason.CONTAINERS_NOT_INITIALIZED, describe_injected_failure(pod)
+        yield _obstacle(context.now, ObstacleSource.KUBELET, f"Pod {pod.name}", reason, message, failed[0])
 
 
 def _reports_sidecars(context: ReadOnlyContext) -> bool:
@@ -512,6 +527,7 @@ _SOURCES = (
     _scheduling,
     _waiting_containers,
     _injected_containers,
+    _failed_init_containers,
     _not_ready,
     _exited_sidecars,
     _events,

@@ -342,9 +342,9 @@ ADVICE: tuple[Advice, ...] = (
     Advice(
         _KUBELET,
         ObstacleReason.CONTAINERS_NOT_INITIALIZED,
-        "An injected container, such as a service mesh proxy, runs first and keeps the node's containers from "
-        "starting.",
-        "Disable the injection for these pods, or check what the injected container is waiting for:",
+        "An injected container, such as a service mesh proxy, runs first. It has failed or is still waiting, so the "
+        "pod's own containers cannot start.",
+        "Disable the injection for these pods, or check why the injected container fails or waits:",
         _in_namespace("logs", "{name}", "-c", "{container}"),
     ),
     Advice(

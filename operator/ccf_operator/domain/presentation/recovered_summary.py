@@ -11,6 +11,7 @@ from ccf_operator.api.required_action import ActionKind
 from ccf_operator.domain.backup_text import describe_backups, restored_backups
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.governance.certificates import expiring_certificates
+from ccf_operator.domain.membership.joiner_planning import backoff_end
 from ccf_operator.domain.nodes.liveness import is_running_unheard
 from ccf_operator.domain.nodes.termination import may_be_running
 from ccf_operator.domain.nodes.unreported import unreported_nodes
@@ -49,6 +50,7 @@ from ccf_operator.domain.recovery.recovered_network import (
     may_have_been_accepted,
     snapshot_that_joiners_lack,
 )
+from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model import names
 
 
@@ -68,7 +70,7 @@ def no_primary(context: ReadOnlyContext) -> Message:
 
 
 def joining(context: ReadOnlyContext, awaited: Sequence[str]) -> Message:
-    failures = describe_join_failures(context.status)
+    failures = _describe_failed_joiners(context)
     if not awaited:
         message = _about_winner(context, "Nodes are joining the recovered service.", failures)
         return _offer_replay(context, message.with_advice(advise_on_refused_processor(context)))
@@ -167,11 +169,18 @@ def _offer_replay(context: ReadOnlyContext, message: Message) -> Message:
     )
 
 
+def _describe_failed_joiners(context: ReadOnlyContext) -> str:
+    retry_at = backoff_end(context, context.node_spec)
+    retry = f"The operator starts the next joiner at {clock_time(retry_at)}." if retry_at is not None else None
+    return join_sentences(describe_join_failures(context.status), retry)
+
+
 def _describe_missing_nodes(context: ReadOnlyContext, awaited: AwaitedStep) -> Iterator[str]:
     nodes = [r for r in context.status.live_nodes() if r.attempt == context.attempt.number and r.stop is None]
     joined = sum(r.joined_at is not None for r in nodes)
     if joined < context.spec.nodes:
         yield f"{joined} of {context.spec.nodes} nodes have joined."
+        yield _describe_failed_joiners(context)
     late = [r.name for r in nodes if r.command is Command.JOIN and r.joined_at is None]
     if late and awaited is not AwaitedStep.ACCEPT_SERVICE:
         yield f"{listed('Node', late)} did not join in time. The members trust late nodes after the service opens."

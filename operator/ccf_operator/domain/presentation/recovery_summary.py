@@ -25,6 +25,7 @@ from ccf_operator.domain.presentation.machine_advice import (
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
+    clock_time,
     commands_for,
     decision_step,
     for_decision,
@@ -125,7 +126,7 @@ def awaiting_approval(context: ReadOnlyContext) -> Message:
     elif silent:
         advice = advice.preceded_by(*check_operator_network(context, silent), otherwise)
     message = Message(f"Recovery attempt {attempt.number} {_why_blocked(attempt)}.")
-    message = message.with_details(attempt.message, *_describe_failures(attempt))
+    message = message.with_details(attempt.message, *_describe_failures(attempt), _describe_next_try(context))
     if attempt.claim is not None and (problem := attempt.claim.fetch_problem or attempt.claim.problem):
         message = message.with_details("The operator could not read the archive, and keeps trying.", problem)
     return message.with_advice(advice)
@@ -248,6 +249,12 @@ def _describe_failures(attempt: Attempt) -> list[str]:
         join_sentences(f"No usable ledger was recovered from {listed('volume', volumes)}.", cause)
         for cause, volumes in _failed_volumes(attempt).items()
     ]
+
+
+def _describe_next_try(context: ReadOnlyContext) -> str | None:
+    planned = (one.retry_at for one in context.attempt.candidates if one.retry_at is not None)
+    retry_at = min((at for at in planned if at > context.now), default=None)
+    return f"The operator starts the next candidate at {clock_time(retry_at)}." if retry_at is not None else None
 
 
 def _unreported_writers(context: ReadOnlyContext) -> list[NodeRecord]:

@@ -14,9 +14,10 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.cluster.deletions import why_not_readable
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import CreateNode, DeletePod, ReleasePod, UngatePod
-from ccf_operator.domain.nodes.termination import describe_ccf_failure
+from ccf_operator.domain.nodes.pod_progress import may_have_started
+from ccf_operator.domain.nodes.termination import describe_ccf_failure, failed_to_start
 from ccf_operator.domain.nodes.unresponsive import describe_unresponsive, is_unresponsive
-from ccf_operator.domain.observation import RefusedEffect
+from ccf_operator.domain.observation import PodView, RefusedEffect
 from ccf_operator.domain.recovery.fencing import TRIES, has_exhausted_tries
 from ccf_operator.domain.recovery.results import Judgement
 from ccf_operator.domain.sentences import join_sentences
@@ -88,6 +89,16 @@ def why_never_schedulable(context: ReadOnlyContext, candidate: Candidate, record
     pod = context.pod(record)
     placed = record.machine is not None or (pod is not None and pod.machine is not None)
     return None if placed or record.ended is not None else why_not_readable(context, candidate.volume)
+
+
+def count_try(candidate: Candidate, record: NodeRecord, pod: PodView | None) -> int:
+    """Return a candidate's number of tries after its node `record` has failed.
+
+    A pod that could not start counts only up to `TRIES`, so the delay stays at the start of `EXHAUSTED_BACKOFF`. Such a
+    try is cheap, and nothing else shows when its cause is gone.
+    """
+    is_unstarted = failed_to_start(record.ended) if record.ended is not None else not may_have_started(record, pod)
+    return min(candidate.tries + 1, TRIES) if is_unstarted else candidate.tries + 1
 
 
 def retry_delay(candidate: Candidate, *, immediately: bool) -> timedelta:

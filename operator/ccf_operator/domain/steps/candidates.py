@@ -215,7 +215,7 @@ def _retry_later(
     why: StopReason = StopReason.ENDED,
 ) -> None:
     """Stop a node that failed for a reason other than its ledger, and schedule the next try."""
-    candidate.tries += 1
+    candidate.tries = candidates.count_try(candidate, record, draft.pod(record))
     delay = candidates.retry_delay(candidate, immediately=immediately)
     candidate_changes.detach_node(candidate, retry_at=draft.now + delay)
     draft.stop_node(record, why)

@@ -134,7 +134,8 @@ class Ended(StatusModel):
     disruption: str | None = Field(
         default=None,
         description="Why Kubernetes terminated the pod. This is the reason of the pod's `DisruptionTarget` condition, "
-        "such as `EvictionByEvictionAPI` or `PreemptionByScheduler`.",
+        "such as `EvictionByEvictionAPI` or `PreemptionByScheduler`, or `DeadlineExceeded` if the pod reached an "
+        "`activeDeadlineSeconds` that the operator did not set.",
     )
     disk_kept: bool = Field(
         default=False,

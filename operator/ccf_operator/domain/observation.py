@@ -170,6 +170,8 @@ class PodView:
     """The containers from `spec.pods.sidecars`."""
     has_deadline: bool = False
     """Whether the pod has the deadline that `StopSidecars` sets."""
+    expires_at: datetime | None = None
+    """When the kubelet stops the pod because of any other `activeDeadlineSeconds`, such as one that a policy added."""
     has_controller: bool = True
     """Whether the pod has a controller owner reference. A cluster restore may have removed it."""
     not_ready: NotReady | None = None

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from dataclasses import replace
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from pydantic import ValidationError
@@ -178,6 +178,7 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
         may_exit=_containers_that_may_exit(spec),
         sidecars={name: container_view(containers, name) for name in sorted(sidecars)},
         has_deadline=spec.get("activeDeadlineSeconds") == _STOP_DEADLINE_SECONDS,
+        expires_at=_expiry(spec, status),
         spec_digest=spec_digest(raw),
         revision=_revision(annotations),
         join_target=annotations.get(labels.JOIN_TARGET),
@@ -266,6 +267,14 @@ def _why_unschedulable(spec: Mapping[str, Any], status: Mapping[str, Any]) -> st
     if scheduled.get("reason") == "SchedulingGated" and not spec.get("schedulingGates"):
         return None
     return str(scheduled.get("message") or scheduled.get("reason") or "Unschedulable")
+
+
+def _expiry(spec: Mapping[str, Any], status: Mapping[str, Any]) -> datetime | None:
+    """The kubelet counts a deadline from the pod's start time."""
+    seconds, started_at = spec.get("activeDeadlineSeconds"), moment(status.get("startTime"))
+    if seconds is None or seconds == _STOP_DEADLINE_SECONDS or started_at is None:
+        return None
+    return started_at + timedelta(seconds=seconds)
 
 
 def _disruption(status: Mapping[str, Any]) -> str | None:

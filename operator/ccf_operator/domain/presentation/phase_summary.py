@@ -34,6 +34,7 @@ from ccf_operator.domain.presentation import (
     takeover_summary,
 )
 from ccf_operator.domain.presentation.crash_summary import add_crashes
+from ccf_operator.domain.presentation.deadline_advice import add_deadlines
 from ccf_operator.domain.presentation.fallbacks import describe_fallbacks
 from ccf_operator.domain.presentation.long_waits import add_long_wait
 from ccf_operator.domain.presentation.machine_advice import is_stuck_terminating, restart_machines
@@ -89,6 +90,7 @@ def with_obstacles(state: PhaseState, message: Message) -> Message:
     message = message.with_details(active_site_summary.describe_lost_bucket(context))
     message = add_stall(state.facts, message)
     message = add_crashes(context, message)
+    message = add_deadlines(context, message)
     message = add_signs_of_life(context, message)
     message = restore_summary.add_unrestored_backups(context, message)
     return takeover_summary.add_unclaimed_archive(context, message)

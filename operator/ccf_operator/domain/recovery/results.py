@@ -21,6 +21,7 @@ from ccf_operator.api.node_status import Ended, NeverRan, NodeRecord, PodState, 
 from ccf_operator.ccf.node_responses import NodeAnswers, NodeState
 from ccf_operator.ccf.states import IN_A_SERVICE
 from ccf_operator.contract.stage_report import ExitCode, Report, SurveyReport, parse_report
+from ccf_operator.domain.nodes.disruptions import DEADLINE_EXCEEDED
 from ccf_operator.domain.nodes.termination import (
     OUT_OF_MEMORY,
     describe_ccf_failure,
@@ -214,6 +215,8 @@ def _judge_termination(ended: Ended) -> Judgement:
     if ended.out_of_memory:
         which = "The stage init container" if ended.evidence is TerminationEvidence.NEVER_STARTED else "CCF"
         return replace(_retryable(f"{which} exceeded its memory limit ({OUT_OF_MEMORY})."), out_of_memory=True)
+    if ended.disruption == DEADLINE_EXCEEDED:
+        return _retryable("The pod reached its activeDeadlineSeconds. Exempt the pods from the policy that sets it.")
     if ended.evidence is TerminationEvidence.NEVER_STARTED and ended.never_ran is NeverRan.STAGE_FAILED:
         if ended.exit_code == ExitCode.EMPTY:
             return Judgement(CandidateResult.EMPTY, "The volume holds no ledger.")

@@ -376,6 +376,17 @@ MUTATIONS = (
     ),
     Mutation(
         28,
+        "the advice blames the volume of a pod that was not admitted",
+        "domain.nodes.uncreated_pods.awaits_admission",
+        return_false,
+        UnitTest(
+            "histories.service.test_unadmitted_pods",
+            "test_advice_for_candidates_that_are_not_admitted_points_to_admission",
+            {"knows_refusals": True},
+        ),
+    ),
+    Mutation(
+        28,
         "the advice calls the volume of a later release unnecessary",
         "domain.recovery.stalled_candidates.judge_exclusion",
         lambda _context, _excluded: ExclusionRisk.NONE,

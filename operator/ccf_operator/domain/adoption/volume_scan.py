@@ -38,6 +38,9 @@ from ccf_operator.model.plurals import counted
 UNPLACED = timedelta(seconds=30)
 """How long a scanner may be unschedulable. Its volume may be bound to a Kubernetes node that no longer exists."""
 
+FIRST_REQUEST = timedelta(minutes=1)
+"""How long a restarted operator can take to learn that the API server refuses a scanner pod, or does not respond."""
+
 
 def pods_possibly_running(observation: Observation) -> list[str]:
     """Return the names of the earlier network's pods that are not proven to have terminated."""
@@ -189,7 +192,9 @@ def scan_failure(
     since = since or context.now
     pod = _scanner(context.observation, claim)
     if pod is None:
-        return _failure_to_start(context, None, since)
+        watched_since = context.observation.watched_since
+        has_just_started = watched_since is not None and context.now - watched_since < FIRST_REQUEST
+        return None if has_just_started else _failure_to_start(context, None, since)
     outcome = classify(Kind.SCANNER, pod, context.now, context.spec.recovery)
     if outcome.exit is not None and not outcome.is_interrupted:
         return _failure_after_exit(context, claim, pod, outcome.exit, since)
@@ -204,8 +209,9 @@ def _failure_to_start(context: ReadOnlyContext, pod: PodView | None, since: date
         return f"The scanner pod cannot be scheduled on any Kubernetes node: {pod.unschedulable}"
     if waited <= deadline:
         return None
-    state = (pod.scanner.waiting_reason or pod.phase) if pod is not None else "it could not be created"
-    return f"The scanner pod did not start within {deadline} ({state})."
+    if pod is None:
+        return f"No scanner pod has started within {deadline}. If none is created, check the API server's admission."
+    return f"The scanner pod did not start within {deadline} ({pod.scanner.waiting_reason or pod.phase})."
 
 
 def _failure_to_progress(context: ReadOnlyContext, started_at: datetime, read: StageProgress | None) -> str | None:

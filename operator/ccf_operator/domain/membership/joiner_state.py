@@ -273,7 +273,8 @@ def _judge_unstarted(context: ReadOnlyContext, record: NodeRecord) -> tuple[Join
     if (own := _better_volume(context, record)) is not None:
         return JoinerState.BETTER_VOLUME, f"It can reuse volume {own.name} when Kubernetes node {own.machine} returns."
     if has_placement_failed(context, record):
-        return JoinerState.NO_SPREAD_PLACE, "Its pod could not be scheduled where it would spread the nodes best."
+        outcome = "was not admitted with the placement that" if pod is None else "could not be scheduled where it"
+        return JoinerState.NO_SPREAD_PLACE, f"Its pod {outcome} would spread the nodes best."
     if _is_blocked_by_volume(context, record):
         if _has_free_host(context, record) or is_spec_on_trial(context):
             return JoinerState.NO_PLACE, ""

@@ -10,6 +10,8 @@ from ccf_operator.api.node_status import NodeRecord, PodState
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.pod_progress import describe_state
+from ccf_operator.domain.nodes.uncreated_pods import awaits_admission
+from ccf_operator.domain.presentation.admission_advice import check_admission
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
@@ -39,12 +41,28 @@ def add_slow_candidates(context: ReadOnlyContext, message: Message) -> Message:
     """Add the candidates that hold the attempt up. Any other advice stays first, because a repair keeps the volume."""
     if stalls := stalled_candidates(context):
         message = message.with_details(*(_describe_stall(context, stall) for stall in stalls))
-        message = message.followed_by(_advise_on_stalls(context, stalls))
+        unadmitted = [stall for stall in stalls if _awaits_admission(context, stall.candidate)]
+        if unadmitted:
+            message = message.followed_by(_advise_on_admission(context, unadmitted, given=message.steps))
+        if admitted := [stall for stall in stalls if stall not in unadmitted]:
+            message = message.followed_by(_advise_on_stalls(context, admitted))
     return _add_long_replays(context, message).with_advice(_advise_on_retries(context))
 
 
 def _node_of(context: ReadOnlyContext, candidate: Candidate) -> NodeRecord | None:
     return context.status.node(candidate.node or "")
+
+
+def _awaits_admission(context: ReadOnlyContext, candidate: Candidate) -> bool:
+    record = _node_of(context, candidate)
+    return record is not None and awaits_admission(context, record)
+
+
+def _advise_on_admission(context: ReadOnlyContext, stalls: Sequence[Stall], given: Sequence[Step]) -> Message:
+    """Advise on candidates without a pod. Nothing is known about their volumes, so no exclusion is offered."""
+    nodes = [record for stall in stalls if (record := _node_of(context, stall.candidate)) is not None]
+    steps = (step for step in check_admission(context, nodes) if step not in given)
+    return for_person(ActionKind.OTHER, *steps, targets=[f"Pod {record.pod_name}" for record in nodes])
 
 
 def _describe_stall(context: ReadOnlyContext, stall: Stall) -> str:
@@ -70,8 +88,9 @@ def _advise_on_stalls(context: ReadOnlyContext, stalls: Sequence[Stall]) -> Mess
     stalled = [stall.candidate for stall in stalls]
     volumes = [candidate.volume for candidate in stalled]
     repair = [_check_storage(context, stalled), *_deadlines(stalls)]
-    if working_candidates(context, stalled):
-        return optional(*repair, Step("Other candidates are still working. They may make these volumes unnecessary."))
+    if others := working_candidates(context, stalled):
+        state = "have not started" if all(_awaits_admission(context, it) for it in others) else "are still working"
+        return optional(*repair, Step(f"Other candidates {state}. They may make these volumes unnecessary."))
     if context.status.restore_drill is not None or not has_other_ledger(context, stalled):
         last = Step("No other ledger is available, so the recovery cannot continue without a repair.")
         return for_person(ActionKind.OTHER, *repair, last, targets=[f"PersistentVolumeClaim {it}" for it in volumes])

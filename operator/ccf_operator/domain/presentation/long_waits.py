@@ -11,7 +11,9 @@ from ccf_operator.api.attempt_status import AttemptResult
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.reasons import Reason
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.nodes.uncreated_pods import unadmitted_nodes
 from ccf_operator.domain.phase.rules import PhaseState
+from ccf_operator.domain.presentation.admission_advice import check_admission
 from ccf_operator.domain.presentation.candidate_advice import add_slow_candidates
 from ccf_operator.domain.presentation.message import Message, Step, clock_time, commands_for, listed, optional
 from ccf_operator.domain.protection.opening_hold import nodes_to_check
@@ -113,13 +115,19 @@ def _await_joiners(context: ReadOnlyContext) -> list[Step]:
     awaited = awaited_joiners(context)
     if not awaited:
         return [_check_pods(context, "The operator retries automatically. Check that new nodes can start.")]
+    unadmitted = unadmitted_nodes(context, awaited)
+    admitted = [record for record in awaited if record not in unadmitted]
+    return [*check_admission(context, unadmitted), *([_check_joiners(context, admitted)] if admitted else ())]
+
+
+def _check_joiners(context: ReadOnlyContext, awaited: Sequence[NodeRecord]) -> Step:
     deadline = max(awaited_until(context, record) for record in awaited)
     text = (
         f"If nothing changes, the operator stops waiting for {listed('node', [record.name for record in awaited])} at "
         f"{clock_time(deadline)}. A node that copies a large ledger needs no action. Otherwise, repair its storage or "
         "its Kubernetes node. To look for the cause, run:"
     )
-    return [Step(text, commands_for(context).kubectl("describe", "pod", *(record.pod_name for record in awaited)))]
+    return Step(text, commands_for(context).kubectl("describe", "pod", *(record.pod_name for record in awaited)))
 
 
 def _check_recovered_nodes(context: ReadOnlyContext, text: str) -> list[Step]:

@@ -11,8 +11,10 @@ from ccf_operator.domain.effects import DeletePod
 from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.nodes.machines import is_machine_available
 from ccf_operator.domain.nodes.termination import may_be_running
+from ccf_operator.domain.nodes.uncreated_pods import unadmitted_nodes
 from ccf_operator.domain.nodes.unreported import nodes_without_pods, unreported_nodes
 from ccf_operator.domain.obstacles.tracking import obstacles_of
+from ccf_operator.domain.presentation.admission_advice import check_admission
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
@@ -65,7 +67,8 @@ def advise_on_machines(context: ReadOnlyContext, records: Iterable[NodeRecord]) 
     """Return the steps that prove that these nodes have terminated."""
     unproven = [record for record in records if may_be_running(record)]
     alive = [record for record in unproven if record.alive_evidence is not None]
-    nodes = [record for record in unproven if record not in alive]  # No taint helps for the others.
+    unadmitted = unadmitted_nodes(context, unproven)
+    nodes = [record for record in unproven if record not in (*alive, *unadmitted)]  # No taint helps for the others.
     unclear, gone = unreported_nodes(context, nodes), nodes_without_pods(context, nodes)
     others = [record for record in nodes if record not in unclear and record not in gone]
     stuck = [record for record in others if is_stuck_terminating(context, record)]
@@ -75,6 +78,7 @@ def advise_on_machines(context: ReadOnlyContext, records: Iterable[NodeRecord]) 
         *(advise_on_unreported(context, unclear) if unclear else ()),
         *(advise_on_gone_pods(gone) if gone else ()),
         *(_advise_on_lost_machines(context, others) if others or not unproven else ()),
+        *check_admission(context, unadmitted),
     ]
 
 

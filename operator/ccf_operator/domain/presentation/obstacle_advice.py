@@ -259,8 +259,11 @@ ADVICE: tuple[Advice, ...] = (
     Advice(
         _API,
         ObstacleReason.UNAVAILABLE,
-        "The API server, or a service that it depends on, is failing.",
-        "The operator retries automatically. If the problem lasts, check the log of the API server.",
+        "The API server, or a service that it depends on, is failing. If writes time out, the likely cause is an "
+        "admission webhook that does not respond.",
+        "The operator retries automatically. If the problem lasts, check the log of the API server. If writes time "
+        "out, the likely cause is an admission webhook that does not respond. To list the webhooks, run:",
+        LIST_WEBHOOKS,
     ),
     Advice(
         _API,

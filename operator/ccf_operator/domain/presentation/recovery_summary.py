@@ -14,7 +14,9 @@ from ccf_operator.domain.nodes import unreported, unresponsive
 from ccf_operator.domain.nodes.liveness import is_reported_running, is_running_unheard
 from ccf_operator.domain.nodes.operator_isolation import is_isolated
 from ccf_operator.domain.nodes.termination import may_be_running, may_have_run_unseen
+from ccf_operator.domain.nodes.uncreated_pods import unadmitted_nodes
 from ccf_operator.domain.obstacles.tracking import obstacles_of, shorten
+from ccf_operator.domain.presentation.admission_advice import check_admission
 from ccf_operator.domain.presentation.machine_advice import (
     advise_on_gone_pods,
     advise_on_machines,
@@ -222,13 +224,22 @@ def _repair_and_wait(context: ReadOnlyContext) -> list[Step]:
     names = {name for one in attempt.candidates for name in (one.volume, one.node) if name is not None}
     if obstacles := obstacles_of(context.status.obstacles, names):
         return [step_for(obstacles[0], context.namespace), wait]
+    unadmitted = unadmitted_nodes(context, _candidate_nodes(context))
+    unread = {one.volume for one in attempt.candidates if one.result is not CandidateResult.RECOVERED}
+    if unadmitted and unread <= {record.volume for record in unadmitted}:
+        return [*check_admission(context, unadmitted), wait]
     repair = "If you can, bring back the missing volumes or Kubernetes nodes"
     if context.status.copied_from is not None or context.status.promotion is not None:  # The old nodes stay fenced.
         repair = f"If you can, {'restore access to the archive' if unread_archive(attempt) else 'use a later copy'}"
     if _failed_volumes(attempt):
         repair += ", or fix what made the candidates fail"
     writers = _unreported_writers(context)
-    steps = [*(advise_on_machines(context, writers) if writers else ()), Step(f"{repair}."), wait]
+    steps = [
+        *check_admission(context, unadmitted),
+        *(advise_on_machines(context, writers) if writers else ()),
+        Step(f"{repair}."),
+        wait,
+    ]
     if attempt.excluded:
         volumes = listed("volume", attempt.excluded)
         steps.append(Step(f"This attempt ignores the excluded {volumes}. To undo that, abort it and resume recovery."))

@@ -15,6 +15,7 @@ from ccf_operator.api import (
     confidential,
     endpoint_patterns,
     exposure,
+    object_metadata,
     pod_additions,
     pod_settings,
     spec,
@@ -174,12 +175,42 @@ def _is_load_balancer(service: str) -> str:
     return f"(has({service}.type) && {service}.type == 'LoadBalancer')"
 
 
-_SERVICE_RULES = (
+_RESERVED_LABELS = Rule(
+    "!has(self.labels) || !self.labels.exists(k, k.startsWith('ccf.dev/') || k == 'app.kubernetes.io/name' || "
+    "k == 'app.kubernetes.io/managed-by')",
+    "The labels app.kubernetes.io/name and app.kubernetes.io/managed-by, and labels with the prefix ccf.dev/, are "
+    "reserved. The operator uses them to find its pods. Use another key, such as example.com/team.",
+)
+_RESERVED_ANNOTATIONS = Rule(
+    "!has(self.annotations) || !self.annotations.exists(k, k.startsWith('ccf.dev/'))",
+    "Annotations with the prefix ccf.dev/ are reserved for the operator. Use another key, such as example.com/team.",
+)
+
+
+def _valid_keys(field: str, key: str) -> Rule:
+    """Return the rule that Kubernetes accepts every key of a map. `key` is a CEL expression of the key `k`."""
+    return Rule(
+        f"!has(self.{field}) || "
+        f"self.{field}.all(k, k.indexOf('/') <= 253 && {key}.matches(r'{exposure.QUALIFIED_NAME_PATTERN}'))",
+        f"{field} has an invalid key. Use a name of at most 63 letters, digits, '-', '_' and '.', with an optional "
+        "DNS prefix, such as example.com/team.",
+    )
+
+
+_OBJECT_METADATA_RULES = (
+    _RESERVED_LABELS,
+    _RESERVED_ANNOTATIONS,
+    _valid_keys("labels", "k"),
+    _valid_keys("annotations", "k.lowerAscii()"),
     Rule(
-        "!has(self.annotations) || !self.annotations.exists(k, k.startsWith('ccf.dev/'))",
-        "Annotations with the prefix ccf.dev/ are reserved for the operator. Use another key, such as "
-        "example.com/team.",
+        f"!has(self.annotations) || !self.annotations.exists(k, k.startsWith('{object_metadata.VIRTUAL_NODE_PREFIX}'))",
+        f"Annotations that start with {object_metadata.VIRTUAL_NODE_PREFIX} change how a confidential pod runs. Set "
+        "them in pods.annotations.",
     ),
+)
+
+_SERVICE_RULES = (
+    _RESERVED_ANNOTATIONS,
     Rule(
         "!has(self.annotations) || "
         f"self.annotations.all(k, k.lowerAscii().matches(r'{exposure.QUALIFIED_NAME_PATTERN}'))",
@@ -522,24 +553,15 @@ RULES: dict[str, tuple[Rule, ...]] = {
             "node and add the out-of-service taint. For example, set rpo: 10m.",
         ),
     ),
+    ".spec.objectMetadata": _OBJECT_METADATA_RULES,
     ".spec.pods": (
         Rule(
             f"{_all('self.volumeMounts', 'm', _IS_DECLARED)} && "
             + _all("self.sidecars", "s", _all("s.volumeMounts", "m", _IS_DECLARED)),
             "Each mount must name a volume in pods.volumes. You cannot mount the operator's volumes.",
         ),
-        Rule(
-            "!has(self.labels) || !self.labels.exists(k, k.startsWith('ccf.dev/') || k == 'app.kubernetes.io/name' || "
-            "k == 'app.kubernetes.io/managed-by')",
-            "The labels app.kubernetes.io/name and app.kubernetes.io/managed-by, and labels with the prefix "
-            "ccf.dev/, are reserved. The operator uses them to find its pods. Use another key, such as "
-            "example.com/team.",
-        ),
-        Rule(
-            "!has(self.annotations) || !self.annotations.exists(k, k.startsWith('ccf.dev/'))",
-            "Annotations with the prefix ccf.dev/ are reserved for the operator. Use another key, such as "
-            "example.com/team.",
-        ),
+        _RESERVED_LABELS,
+        _RESERVED_ANNOTATIONS,
         Rule(
             f"!{_assigns_user('self')} || self.runAsUser == 1000",
             "pods.runAsUser has no effect if pods.userAssignment is Platform. Remove one of them.",
@@ -590,6 +612,8 @@ PATTERNS: dict[str, str] = {
     "token, such as https://myaccount.blob.core.windows.net.",
     backup_location.PROXY_PATTERN: "Use a URL such as http://proxy.example:3128. Put a user name and password in "
     "proxy.credentialsSecretRef.",
+    object_metadata.LABEL_VALUE_PATTERN: "Use a label value of letters and digits, with '-', '_' and '.' only inside. "
+    "Put other text in an annotation.",
     DURATION_PATTERN: "Use a number with the unit h, m, s or ms, such as 30s, 10m or 500ms.",
     spec.QUANTITY_PATTERN: "Use a Kubernetes quantity, such as 10Gi.",
     ccf_settings.ADDRESS_PATTERN: "Use a lower-case DNS name or an IPv4 address with a port, such as bank.example:443.",

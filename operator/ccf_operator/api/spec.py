@@ -35,6 +35,7 @@ from ccf_operator.api.ccf_settings import (
 from ccf_operator.api.confidential import VIRTUAL_NODE_SELECTOR, VIRTUAL_NODE_TOLERATION, Confidential
 from ccf_operator.api.durability import Durability
 from ccf_operator.api.exposure import NetworkPolicy, Services
+from ccf_operator.api.object_metadata import ObjectMetadata
 from ccf_operator.api.pod_additions import BY_NAME, EnvironmentVariable, Image
 from ccf_operator.api.pod_settings import Pods, Spread
 from ccf_operator.api.references import DataKey, LocalRef, ObjectName
@@ -733,6 +734,12 @@ class CCFNetworkSpec(ApiModel):
         "default is 512MB.",
     )
     pods: Pods = Field(default_factory=Pods, description="Settings of the pods that run the CCF nodes.")
+    object_metadata: ObjectMetadata | None = Field(
+        default=None,
+        description="Labels and annotations for all objects that the operator creates for the network. A change "
+        "replaces no node, and does not reach existing pods, PVCs or ConfigMaps of nodes. `pods` and `services` take "
+        "precedence. PVCs, VolumeSnapshots and CCFBackups never get the tracking keys of GitOps tools.",
+    )
     log_level: LogLevel = Field(default=LogLevel.INFO, description="Log level of the CCF nodes.")
     log_format: LogFormat = Field(
         default=LogFormat.TEXT, description="Log format of the CCF nodes: plain text, or one JSON object per line."

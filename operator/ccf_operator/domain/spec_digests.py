@@ -21,7 +21,7 @@ from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.domain.observation import SpecReferences
 from ccf_operator.model.digests import digest
 
-_OPERATOR_FIELDS = {"deletion_protection", "standby", "restore_drill"}
+_OPERATOR_FIELDS = {"deletion_protection", "standby", "restore_drill", "object_metadata"}
 """The spec fields that are in no digest of a node, not even in that of the first node."""
 
 _NON_POD_FIELDS = {

@@ -94,6 +94,7 @@ KEEPS_NODES = {
     "members",
     "network_policy",
     "nodes",
+    "object_metadata",
     "pods.accepted_zones",
     "pods.helper_resources",
     "pods.host_spread",

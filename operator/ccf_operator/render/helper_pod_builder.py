@@ -28,7 +28,8 @@ _SIZED_LIKE_NODES = frozenset({labels.Role.SCANNER, labels.Role.RESTORER})
 CORDONED = {"operator": "Exists", "effect": "NoSchedule"}
 """The toleration that lets a helper pod run on a cordoned Kubernetes node.
 
-The pod must run there, because a drain may be waiting for its result.
+The pod must run there, because a drain may be waiting for its result. If a policy refuses this toleration, the pod is
+created without it (`helper_pod_forms`).
 """
 
 
@@ -120,6 +121,22 @@ def fitted(
         long_ledger=LONG_LEDGER_LIMITS.items() <= container.get("resources", {}).get("limits", {}).items(),
     )
     return {**manifest, "spec": {**manifest["spec"], "containers": [{**container, "resources": resources}]}}
+
+
+def helper_pod_forms(manifest: Mapping[str, Any], pods: Pods | None, limit_ranges: LimitRanges) -> list[dict[str, Any]]:
+    """Return the distinct forms of a helper pod, at most four, in the order in which to try them.
+
+    The operator cannot read a policy's rules, but a policy that admits the nodes admits their resources and their
+    tolerations. The forms that can run on a cordoned Kubernetes node come first. `pods` is None without a network.
+    """
+    forms = [fitted(manifest, pods, limit_ranges)]
+    if pods is None:
+        return forms
+    if pods.helper_resources is None and (larger := fitted(manifest, pods, limit_ranges, like_nodes=True)) not in forms:
+        forms.append(larger)
+    if CORDONED in manifest["spec"].get("tolerations", ()) and CORDONED not in pods.tolerations:
+        forms += [{**form, "spec": {**form["spec"], "tolerations": list(pods.tolerations)}} for form in forms]
+    return forms
 
 
 def _field_variable(name: str, path: str) -> dict[str, Any]:

@@ -3370,6 +3370,46 @@ spec:
                   message: Annotations with the prefix ccf.dev/ are reserved for the operator. Use another key, such as example.com/team.
                 - rule: '!(has(self.userAssignment) && self.userAssignment == ''Platform'') || self.runAsUser == 1000'
                   message: pods.runAsUser has no effect if pods.userAssignment is Platform. Remove one of them.
+              objectMetadata:
+                description: Labels and annotations for all objects that the operator creates for the network. A change replaces
+                  no node, and does not reach existing pods, PVCs or ConfigMaps of nodes. `pods` and `services` take precedence.
+                  PVCs, VolumeSnapshots and CCFBackups never get the tracking keys of GitOps tools.
+                type: object
+                properties:
+                  labels:
+                    description: Additional labels, for example an owner that a policy requires.
+                    type: object
+                    maxProperties: 32
+                    additionalProperties:
+                      type: string
+                      maxLength: 63
+                      x-kubernetes-validations:
+                      - rule: self.matches(r'^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$')
+                        message: Use a label value of letters and digits, with '-', '_' and '.' only inside. Put other text
+                          in an annotation.
+                  annotations:
+                    description: Additional annotations.
+                    type: object
+                    maxProperties: 32
+                    additionalProperties:
+                      type: string
+                      maxLength: 4096
+                x-kubernetes-validations:
+                - rule: '!has(self.labels) || !self.labels.exists(k, k.startsWith(''ccf.dev/'') || k == ''app.kubernetes.io/name''
+                    || k == ''app.kubernetes.io/managed-by'')'
+                  message: The labels app.kubernetes.io/name and app.kubernetes.io/managed-by, and labels with the prefix
+                    ccf.dev/, are reserved. The operator uses them to find its pods. Use another key, such as example.com/team.
+                - rule: '!has(self.annotations) || !self.annotations.exists(k, k.startsWith(''ccf.dev/''))'
+                  message: Annotations with the prefix ccf.dev/ are reserved for the operator. Use another key, such as example.com/team.
+                - rule: '!has(self.labels) || self.labels.all(k, k.indexOf(''/'') <= 253 && k.matches(r''^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$''))'
+                  message: labels has an invalid key. Use a name of at most 63 letters, digits, '-', '_' and '.', with an
+                    optional DNS prefix, such as example.com/team.
+                - rule: '!has(self.annotations) || self.annotations.all(k, k.indexOf(''/'') <= 253 && k.lowerAscii().matches(r''^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$''))'
+                  message: annotations has an invalid key. Use a name of at most 63 letters, digits, '-', '_' and '.', with
+                    an optional DNS prefix, such as example.com/team.
+                - rule: '!has(self.annotations) || !self.annotations.exists(k, k.startsWith(''microsoft.containerinstance.virtualnode.''))'
+                  message: Annotations that start with microsoft.containerinstance.virtualnode. change how a confidential
+                    pod runs. Set them in pods.annotations.
               logLevel:
                 description: Log level of the CCF nodes.
                 type: string

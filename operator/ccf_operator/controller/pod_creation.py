@@ -6,13 +6,13 @@ from collections.abc import Awaitable, Callable, Iterable
 
 from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.api.pod_settings import Pods
-from ccf_operator.domain.helper_pods.refusals import MAY_CONCERN_RESOURCES, MAY_CONCERN_SIDECAR
+from ccf_operator.domain.helper_pods.refusals import MAY_CONCERN_SIDECAR, forms_worth_trying
 from ccf_operator.kube.errors import KubeError, SecretNotAllowed
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.refusal_reasons import reason_of
 from ccf_operator.model import labels
 from ccf_operator.model.allowed_secrets import AllowedSecrets, describe_refused
-from ccf_operator.render.helper_pod_builder import fitted
+from ccf_operator.render.helper_pod_builder import helper_pod_forms
 from ccf_operator.render.node_spec import NodeOrder
 from ccf_operator.render.sync_container import needs_sync_container, with_sync_container
 from ccf_operator.runtime import logs
@@ -82,21 +82,18 @@ async def create_node_pod(gateway: Gateway, create: Create, manifest: Raw, order
 
 
 async def _create_fitted(create: Create, manifest: Raw, pods: Pods | None, limit_ranges: list[Raw]) -> str:
-    """Try the default resources, and then those of the nodes, because the operator cannot read a policy's rules."""
-    first = fitted(manifest, pods, limit_ranges)
-    try:
-        return await create(first)
-    except KubeError as error:
-        if pods is None or pods.helper_resources is not None or reason_of(error) not in MAY_CONCERN_RESOURCES:
-            raise
-        if (second := fitted(manifest, pods, limit_ranges, like_nodes=True)) == first:
-            raise
-        refusal = error
-    try:
-        return await create(second)
-    except KubeError as error:
-        # For a quota, the first message shows how little the pod needs. Otherwise, the second shows what remains wrong.
-        raise (refusal if reason_of(refusal) is ObstacleReason.QUOTA_EXCEEDED else error) from None
+    """Create the first form of a helper pod that the API server admits."""
+    forms = helper_pod_forms(manifest, pods, limit_ranges)
+    refusals: list[KubeError] = []
+    while forms:
+        form, *untried = forms
+        try:
+            return await create(form)
+        except KubeError as error:
+            refusals.append(error)
+            forms = forms_worth_trying(untried, form, reason_of(error), error.message)
+    # For a quota, the first message shows how little the pod needs. Otherwise, the last shows what remains wrong.
+    raise next((one for one in refusals if reason_of(one) is ObstacleReason.QUOTA_EXCEEDED), refusals[-1])
 
 
 async def _limit_ranges(gateway: Gateway, namespace: str) -> list[Raw]:

@@ -7,6 +7,7 @@ no API requests.
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
@@ -50,12 +51,15 @@ from ccf_operator.kube.parsing import moment, pod_view, volume_snapshot_view
 from ccf_operator.kube.refusal_reasons import reason_of
 from ccf_operator.model import labels, names
 from ccf_operator.model.allowed_secrets import ALL_SECRETS, AllowedSecrets
+from ccf_operator.model.backoff import Backoff
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.backup_pods import BackupOrder, backup_snapshot, copier_pod, finder_pod, verifier_pod
 from ccf_operator.runtime import logs
 
 EVERY_SECONDS = 2.0
 """Seconds between two reconciles of a backup that is being copied or verified."""
+CREATION_BACKOFF = Backoff(EVERY_SECONDS, 60.0)
+"""Seconds before the next try after a temporary error prevented a pod or a VolumeSnapshot. It uses up no attempt."""
 POSTPONED_VERIFICATION_DELAY = timedelta(minutes=1)
 """The delay before the next reconcile of a backup whose verification was postponed."""
 
@@ -83,6 +87,8 @@ class Backups:
     """Maps the UID of each backup that is being verified to the UID of its network."""
     _postponed: dict[ObjectKey, str] = field(default_factory=dict)
     """Maps each backup whose verification is postponed to the UID of its network."""
+    _failed_creations: Counter[str] = field(default_factory=Counter)
+    """For the UID of a backup, how many consecutive creations have failed with a temporary error."""
     _timers: dict[str, asyncio.TimerHandle] = field(default_factory=dict)
 
     def on_backup(self, raw: Raw) -> None:
@@ -142,6 +148,12 @@ class Backups:
                 return EVERY_SECONDS
         except (Conflict, NotFound):  # The backup changed or was deleted during the reconcile.
             return EVERY_SECONDS
+        except Unavailable as error:
+            if not (failures := self._failed_creations[key.uid]):
+                raise
+            _log.warning("failed to reconcile backup", namespace=key.namespace, backup=key.name, error=str(error))
+            return CREATION_BACKOFF.delay(failures)
+        del self._failed_creations[key.uid]
         if (network_uid := self._verifying.pop(key.uid, None)) is not None:
             self._resume_postponed(network_uid)
         return None
@@ -177,7 +189,9 @@ class Backups:
             await self.gateway.delete_pod(namespace, unneeded.name, unneeded.uid)
         if plan.create is not None:
             manifest = await self._render(plan.create, BackupOrder(name, uid, view.spec, plan.status), network, view)
-            if (why := await self._create(raw, manifest, view)) is not None:
+            why = await self._create(raw, manifest, view)
+            del self._failed_creations[uid]
+            if why is not None:
                 await self._write(raw, record_refusal(plan.status, why, view.now))
         if is_busy(view.spec, plan.status, view.verify_request):
             return False
@@ -206,6 +220,7 @@ class Backups:
             why = f"The backup's {kind} was rejected. {details}"
             if not isinstance(error, Unavailable):
                 return why
+            self._failed_creations[view.uid] += 1
             if reason is ObstacleReason.WEBHOOK_FAILED:  # The outage of a webhook must not use up the attempts.
                 await self.gateway.publish_event(raw, reason=EventReason.REFUSED, note=why, warning=True, key=name)
             raise

@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable, Iterable
 
 from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.api.pod_settings import Pods
+from ccf_operator.contract.original_pod import is_original
 from ccf_operator.domain.helper_pods.refusals import MAY_CONCERN_SIDECAR, forms_worth_trying
 from ccf_operator.kube.errors import KubeError, SecretNotAllowed
 from ccf_operator.kube.gateway import Gateway, Raw
@@ -40,12 +41,34 @@ async def create_helper_pod(gateway: Gateway, create: Create, manifest: Raw, pod
     `pods` is the network's `spec.pods`, or None if the pod has no network.
 
     Only the call that creates a pod confirms it as the original, because an existing pod may be a copy. If the operator
-    stops in between, the pod never runs, and a later reconcile replaces it.
+    stops in between, the pod never runs, and a later reconcile replaces it. If the confirmation fails, the whole
+    creation fails.
     """
     outcome = await _create_with_class(gateway, create, manifest, pods)
     if outcome == "created":
-        await gateway.confirm_original_pod(manifest["metadata"]["namespace"], manifest["metadata"]["name"])
+        namespace, name = manifest["metadata"]["namespace"], manifest["metadata"]["name"]
+        try:
+            await gateway.confirm_original_pod(namespace, name)
+        except KubeError as error:
+            error.about = f"Pod {name}"
+            await _delete_unconfirmed(gateway, namespace, name)
+            raise
     return outcome
+
+
+async def _delete_unconfirmed(gateway: Gateway, namespace: str, name: str) -> None:
+    """Delete a helper pod unless its confirmation has taken effect, as it can after a timeout.
+
+    While the pod exists, no reconcile requests its creation, so the operator would forget the refusal and its backoff.
+    """
+    try:
+        if (pod := await gateway.get_pod(namespace, name)) is None:
+            return
+        uid = pod["metadata"]["uid"]
+        if not is_original(uid, (pod["metadata"].get("annotations") or {}).get(labels.ORIGINAL_UID)):
+            await gateway.delete_pod(namespace, name, uid)
+    except KubeError as error:  # The next reconcile deletes the pod.
+        _log.warning("failed to delete an unconfirmed helper pod", namespace=namespace, pod=name, error=str(error))
 
 
 async def _create_with_class(gateway: Gateway, create: Create, manifest: Raw, pods: Pods | None) -> str:

@@ -16,9 +16,10 @@ from pydantic import ValidationError
 from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec, CCFBackupScheduleStatus, ScheduleReason
 from ccf_operator.api.health import HealthCondition
 from ccf_operator.api.obstacle_status import ObstacleReason
+from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.controller.backups import backup_record
 from ccf_operator.controller.metrics import Metrics
-from ccf_operator.controller.network_object import Unreadable, is_deleting, status_of, to_wire
+from ccf_operator.controller.network_object import Unreadable, is_deleting, spec_of, status_of, to_wire
 from ccf_operator.controller.object_tasks import ObjectKey, ObjectTasks, PollingWorker
 from ccf_operator.controller.observe.observer import Clock
 from ccf_operator.domain.backups.adoption import is_network_new
@@ -33,6 +34,7 @@ from ccf_operator.kube.parsing import moment, volume_snapshot_view
 from ccf_operator.kube.refusal_reasons import reason_of
 from ccf_operator.model import labels
 from ccf_operator.render.backup_pods import scheduled_backup
+from ccf_operator.render.object_metadata import with_object_metadata
 from ccf_operator.runtime import logs
 
 SHORTEST_WAIT = 1.0
@@ -114,8 +116,9 @@ class BackupSchedules:
         view = await self._observe(raw, network)
         plan = decide_schedule(view)
         if plan.make is not None:
+            backup = scheduled_backup(namespace, name, view.spec, plan.make)
             try:
-                await self.gateway.create(scheduled_backup(namespace, name, view.spec, plan.make))
+                await self.gateway.create(with_object_metadata(backup, _readable_spec(network)))
             except KubeError as error:
                 reason = reason_of(error)
                 if isinstance(error, Unavailable) and reason is not ObstacleReason.WEBHOOK_FAILED:
@@ -188,6 +191,13 @@ class BackupSchedules:
         if found is not None and (snapshot := volume_snapshot_view(found)).backup_uid == backup.uid:
             await self.gateway.delete(labels.VOLUME_SNAPSHOT_KIND, namespace, snapshot.name, snapshot.uid)
         await self.gateway.delete(labels.BACKUP_KIND, namespace, backup.name, backup.uid)
+
+
+def _readable_spec(network: Raw | None) -> CCFNetworkSpec | None:
+    try:
+        return spec_of(network) if network is not None else None
+    except Unreadable:  # The schedule must still run, and report that its backups are overdue.
+        return None
 
 
 def _is_standby(network: Raw | None) -> bool:

@@ -54,6 +54,7 @@ from ccf_operator.model.allowed_secrets import ALL_SECRETS, AllowedSecrets
 from ccf_operator.model.backoff import Backoff
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.backup_pods import BackupOrder, backup_snapshot, copier_pod, finder_pod, verifier_pod
+from ccf_operator.render.object_metadata import with_object_metadata
 from ccf_operator.runtime import logs
 
 EVERY_SECONDS = 2.0
@@ -207,6 +208,7 @@ class Backups:
     async def _create(self, raw: Raw, manifest: Raw, view: BackupView) -> str | None:
         """Create a pod or a VolumeSnapshot. Return why it was rejected, or None if it was not. Raises Unavailable."""
         kind, name = manifest["kind"], manifest["metadata"]["name"]
+        manifest = with_object_metadata(manifest, view.network_spec)
         try:
             if kind == "Pod":
                 pods = view.network_spec.pods if view.network_spec is not None and view.network is not None else None

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ccf_operator.api.service_status import ServiceStatus
+from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.controller.watches.watch_gaps import WatchGaps
 from ccf_operator.domain.cluster.owner_references import known_network_uids
@@ -28,6 +29,7 @@ from ccf_operator.model import labels
 from ccf_operator.model.digests import digest
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.disruption_budgets import recovery_budget, trusted_budget
+from ccf_operator.render.object_metadata import with_object_metadata
 from ccf_operator.render.service_identity import identity_config_map
 from ccf_operator.render.services import services
 
@@ -66,6 +68,11 @@ class OwnedObjects:
     _watched_during_write: dict[tuple[str, str], list[Raw | None]] = field(default_factory=dict)
     """The versions that the watch delivered for each object while it was being written. None means deleted."""
     _taken: dict[tuple[str, str], Mapping[str, Any]] = field(default_factory=dict)
+    _spec: CCFNetworkSpec | None = None
+
+    def use_spec(self, spec: CCFNetworkSpec) -> None:
+        """Add this spec's `objectMetadata` to every manifest that is created, applied or compared from now on."""
+        self._spec = spec
 
     @property
     def taken(self) -> frozenset[tuple[str, str]]:
@@ -96,6 +103,7 @@ class OwnedObjects:
 
         Raises KubeError.
         """
+        manifest = with_object_metadata(manifest, self._spec)
         key = (str(manifest["kind"]), str(manifest["metadata"]["name"]))
         found = await cached.shown(key[0], manifest["metadata"]["namespace"], key[1])
         if found is None or not is_as_applied(found, with_digest(with_possible_families(manifest, found))):
@@ -139,7 +147,7 @@ class OwnedObjects:
     async def create(self, manifest: Mapping[str, Any]) -> str:
         """Create an object. Return a word for the log, or an empty string if it existed. Raises KubeError."""
         try:
-            outcome = await self.gateway.create(manifest)
+            outcome = await self.gateway.create(with_object_metadata(manifest, self._spec))
         except NameTaken as error:
             self._taken[error.kind, error.name] = manifest
             raise
@@ -183,6 +191,7 @@ class OwnedObjects:
         `confirm` and `instead_of` can prevent the write by raising an exception. `instead_of` receives the existing
         object. A name conflict counts toward `names_taken` only if the object is `required`. Raises KubeError.
         """
+        manifest = with_object_metadata(manifest, self._spec)
         key = (str(manifest["kind"]), str(manifest["metadata"]["name"]))
         known = self._applied.get(key)
         if known is not None and known.is_current(manifest, self.gaps):

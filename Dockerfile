@@ -38,7 +38,9 @@ RUN site="$(python3 -B -c 'import site; print(site.getsitepackages()[0])')" \
     && mkdir -p "$site" && echo /opt/ccf-operator > "$site/ccf-operator.pth"
 COPY --from=packages /opt/ccf-operator /opt/ccf-operator
 ENV PYTHONPATH=/opt/ccf-operator PYTHONUNBUFFERED=1 PYTHONDONTWRITEBYTECODE=1
+# The commands of the operator's pods ignore PYTHONPATH. They find the packages here, before those of the base image.
 WORKDIR /opt/ccf-operator
 USER 65532:65532
 EXPOSE 8080
-ENTRYPOINT ["python3", "-m", "ccf_operator"]
+# -E ignores a PYTHONPATH that a monitoring agent injects, and also the variables above. -u and -B repeat two of them.
+ENTRYPOINT ["python3", "-E", "-u", "-B", "-m", "ccf_operator"]

@@ -21,6 +21,7 @@ from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.helper_resources import LONG_LEDGER_LIMITS, LimitRanges, helper_resources
 from ccf_operator.render.metadata import owned_metadata
 from ccf_operator.render.pod import TERMINATION_LOG, confined, pod_security
+from ccf_operator.render.python_command import python_command
 
 _SIZED_LIKE_NODES = frozenset({labels.Role.SCANNER, labels.Role.RESTORER})
 """The helper pods that get the nodes' resources by default. They process a whole ledger in the place of a node."""
@@ -162,7 +163,7 @@ def operator_container(
     return {
         "name": name,
         "image": image,
-        "command": ["python", "-m", f"ccf_operator.{module}"],
+        "command": python_command(module),
         "args": list(arguments),
         "terminationMessagePath": TERMINATION_LOG,
         **fields,

@@ -23,6 +23,7 @@ from ccf_operator.model.labels import Role
 from ccf_operator.render.attested_pod import attested
 from ccf_operator.render.node_spec import NodeOrder
 from ccf_operator.render.pod_additions import add_user_parts, as_manifest
+from ccf_operator.render.python_command import python_command
 from ccf_operator.render.scheduling import scheduling_terms
 
 GRACE_SECONDS = 30
@@ -132,7 +133,7 @@ def stage_container(order: NodeOrder) -> dict[str, Any]:
     return {
         "name": STAGE,
         "image": order.platform.stage_image,
-        "command": ["python", "-m", "ccf_operator.stage"],
+        "command": python_command("stage"),
         "args": [
             *("--plan", layout.in_config(layout.STAGE_FILE), "--volume", layout.STAGE_VOLUME),
             *("--progress", f":{names.STAGE_PORT}"),

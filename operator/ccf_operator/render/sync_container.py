@@ -14,6 +14,7 @@ from ccf_operator.model import names
 from ccf_operator.render.helper_resources import LimitRanges, shared_with_sidecar
 from ccf_operator.render.node_spec import NodeOrder
 from ccf_operator.render.pod import confined
+from ccf_operator.render.python_command import python_command
 
 
 def needs_sync_container(order: NodeOrder) -> bool:
@@ -30,7 +31,7 @@ def with_sync_container(pod: dict[str, Any], order: NodeOrder, limit_ranges: Lim
         "name": layout.SYNC,
         "image": order.platform.stage_image,
         "restartPolicy": "Always",
-        "command": ["python", "-m", "ccf_operator.stage.periodic_sync"],
+        "command": python_command("stage.periodic_sync"),
         "args": [layout.ancestor_ledger(order.record.generation), f":{names.STAGE_PORT}"],
         "resources": own,
         "securityContext": confined(),

@@ -18,7 +18,9 @@ ORDER = order_of(Command.RECOVER, pods={"resources": {"requests": {"memory": "4G
 COMPARER = comparer_pod(ORDER.spec, NETWORK, "operator:1", ORDER.record)
 
 DENIED = Forbidden('admission webhook "policy.example" denied the request: no', status=403)
-TOLERATION_DENIED = Forbidden('admission webhook "policy.example" denied the request: Tolerations need a key', status=403)
+TOLERATION_DENIED = Forbidden(
+    'admission webhook "policy.example" denied the request: Tolerations need a key', status=403
+)
 QUOTA = Forbidden('pods "a" is forbidden: exceeded quota: q', status=403)
 LIMIT_RANGE = Forbidden('pods "a" is forbidden: maximum memory usage per Container is 1Gi', status=403)
 WEBHOOK_DOWN = Unavailable('failed calling webhook "tolerations.example": timeout', status=500)

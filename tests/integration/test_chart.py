@@ -237,7 +237,7 @@ async def test_chart_permissions_allow_the_api_calls_of_the_operator(
 
     (listed,) = await gateway.list_pods(namespace, "bank")
     pod_uid = listed["metadata"]["uid"]
-    await gateway.patch_labels(namespace, "bank-0", pod_uid, {labels.TRAFFIC: "yes"})
+    await gateway.patch_pod(namespace, "bank-0", pod_uid, {labels.TRAFFIC: "yes"})
     await gateway.delete_pod(namespace, "bank-0", pod_uid, grace_seconds=0)
     assert await gateway.remove_pod_finalizer(namespace, "bank-0", pod_uid) is Outcome.DONE
     (volume,) = await gateway.list_claims(namespace, "bank")

@@ -189,13 +189,13 @@ async def test_labels_are_set_and_removed_by_uid(gateway: Gateway, namespace: st
     await gateway.create(_pod(namespace))
     uid = await _uid_of_pod(gateway, namespace)
     change = {labels.TRAFFIC: "yes", labels.NAME: None}
-    assert await gateway.patch_labels(namespace, "bank-11111-0", OTHER_UID, change) is Outcome.REPLACED
-    assert await gateway.patch_labels(namespace, "bank-11111-0", uid, change) is Outcome.DONE
+    assert await gateway.patch_pod(namespace, "bank-11111-0", OTHER_UID, change) is Outcome.REPLACED
+    assert await gateway.patch_pod(namespace, "bank-11111-0", uid, change) is Outcome.DONE
     pod = await gateway.get_pod(namespace, "bank-11111-0")
     assert pod is not None
     assert pod["metadata"]["labels"][labels.TRAFFIC] == "yes"
     assert labels.NAME not in pod["metadata"]["labels"]
-    assert await gateway.patch_labels(namespace, "bank-none", uid, change) is Outcome.GONE
+    assert await gateway.patch_pod(namespace, "bank-none", uid, change) is Outcome.GONE
 
 
 @pytest.mark.quick

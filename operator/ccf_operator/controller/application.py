@@ -27,7 +27,12 @@ async def serve(settings: Settings, stop: asyncio.Event | None = None, clock: Cl
     Raises `kubernetes.aio.config.ConfigException` if there is no configuration for reaching the API server.
     """
     metrics = Metrics(settings.shard)
-    connect = partial(Gateway.connect, identity=settings.pod_name, answered=metrics.api_answered)
+    connect = partial(
+        Gateway.connect,
+        identity=settings.pod_name,
+        answered=metrics.api_answered,
+        has_patch_guard=settings.has_patch_guard,
+    )
     async with await connect() as gateway:
         definitions = Definitions(gateway, settings.namespaces)
         runner = KopfRunner(definitions, stop if stop is not None else asyncio.Event())

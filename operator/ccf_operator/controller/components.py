@@ -12,6 +12,7 @@ from ccf_operator.controller.archives import Archives
 from ccf_operator.controller.backup_schedules import BackupSchedules
 from ccf_operator.controller.backups import Backups
 from ccf_operator.controller.execute.executor import Executor
+from ccf_operator.controller.execute.job_runner import PATIENCE, JobRunner
 from ccf_operator.controller.metrics import Metrics
 from ccf_operator.controller.namespace_rights import RoleBindingFinalizers
 from ccf_operator.controller.networks.awaited_config_maps import AwaitedConfigMaps
@@ -148,7 +149,9 @@ class Operator:
         reconciler = Reconciler(
             gateway=self._gateway,
             observer=observer,
-            executor=Executor(self._gateway, platform, member, namespaces=settings.namespaces, gaps=self.gaps),
+            executor=Executor(
+                self._gateway, platform, member, settings.namespaces, self.gaps, JobRunner(PATIENCE, wake.set)
+            ),
             decide=decide,
             namespace=namespace,
             name=name,

@@ -22,17 +22,16 @@ from ccf_operator.model.txid import TxID
 
 
 class Order(IntEnum):
-    """When an effect runs within a reconcile."""
+    """When an effect starts within a reconcile. While writes are slow, effects wait only as `execute.jobs` requires."""
 
-    VOLUMES = auto()
-    """First and concurrently, because new pods need these PVCs."""
+    PREREQUISITES = auto()
+    """First and concurrently, because new pods and new labels need these objects."""
     PODS = auto()
-    """Next and concurrently, because a recovery waits for these pods to start or stop."""
+    """Next and concurrently, because a recovery waits for these pods to start, to stop or to get their labels."""
     NORMAL = auto()
     """One at a time, which leaves the API server free for the scheduler and the kubelets."""
     LAST = auto()
-    """One at a time, after everything else. These effects wait for a CCF node, are optional, or let the CCFNetwork
-    disappear."""
+    """One at a time, after everything else. These effects are optional, or let the CCFNetwork disappear."""
 
 
 class Subject(NamedTuple):
@@ -109,12 +108,34 @@ class _PodEffect(_Effect):
 
 
 @dataclass(frozen=True)
+class _PatchPod(_PodEffect):
+    """An effect that changes the metadata of the pod with this UID. Those of one pod are sent in one request."""
+
+    uid: str
+    order = Order.PODS
+
+    @property
+    def label_changes(self) -> tuple[tuple[str, str | None], ...]:
+        """The labels to set. A value of None removes the label."""
+        return ()
+
+    @property
+    def removes_label(self) -> bool:
+        """Whether the effect removes a label."""
+        return any(value is None for _, value in self.label_changes)
+
+    @property
+    def is_conditional(self) -> bool:
+        """Whether the effect applies only if neither the pod nor the service for the members has changed."""
+        return False
+
+
+@dataclass(frozen=True)
 class NodeRequestEffect(_Effect):
-    """An effect that sends a request to the CCF node `through`."""
+    """An effect that sends a request to the CCF node `through`. It has no order, because it waits for no write."""
 
     through: str
     request: ClassVar[NodeRequest]
-    order = Order.LAST
 
     @property
     def subject(self) -> Subject:
@@ -139,7 +160,7 @@ class _SignedMessage(NodeRequestEffect):
 class CreateClaim(_VolumeEffect):
     """Create the PVC of a volume, unless it exists."""
 
-    order = Order.VOLUMES
+    order = Order.PREREQUISITES
 
 
 @dataclass(frozen=True)
@@ -150,7 +171,7 @@ class RecreateClaim(_VolumeEffect):
     storage_class: str
     size: str
     access_modes: tuple[str, ...]
-    order = Order.VOLUMES
+    order = Order.PREREQUISITES
 
 
 @dataclass(frozen=True)
@@ -376,11 +397,15 @@ class DeleteConfigMap(_Effect):
 
 
 @dataclass(frozen=True)
-class LabelPod(_PodEffect):
+class LabelPod(_PatchPod):
     """Set labels on the pod with this UID. A value of None removes the label."""
 
-    uid: str
     labels: tuple[tuple[str, str | None], ...]
+
+    @property
+    def label_changes(self) -> tuple[tuple[str, str | None], ...]:
+        """The labels."""
+        return self.labels
 
     @property
     def retry_key(self) -> Hashable:
@@ -394,16 +419,25 @@ class LabelPod(_PodEffect):
 
 
 @dataclass(frozen=True)
-class SetServiceLabel(_PodEffect):
+class SetServiceLabel(_PatchPod):
     """Add the pod with this UID to the Service that selects `label`, or remove it if `service` is None.
 
     `service` is the key of the pod's service. The label is added only while the stored status offers that service to
     the members. This is separate from `LabelPod`, so that a failure does not affect the traffic of clients.
     """
 
-    uid: str
     service: str | None
     label: ClassVar[str]
+
+    @property
+    def label_changes(self) -> tuple[tuple[str, str | None], ...]:
+        """The label that the Service selects."""
+        return ((self.label, None if self.service is None else "true"),)
+
+    @property
+    def is_conditional(self) -> bool:
+        """Whether the label is added."""
+        return self.service is not None
 
     @property
     def detail(self) -> str:
@@ -416,21 +450,19 @@ class SetGovernanceLabel(SetServiceLabel):
     """Change the pods of the Service for members."""
 
     label = labels.GOVERNANCE
-    order = Order.PODS
 
 
 @dataclass(frozen=True)
 class SetPrimaryLabel(SetServiceLabel):
-    """Change the pod of the primary Service. These effects run one at a time, so the old primary leaves first."""
+    """Change the pod of the primary Service."""
 
     label = labels.PRIMARY
 
 
 @dataclass(frozen=True)
-class AnnotatePod(_PodEffect):
+class AnnotatePod(_PatchPod):
     """Set annotations on the pod with this UID. A value of None removes the annotation."""
 
-    uid: str
     annotations: tuple[tuple[str, str | None], ...]
 
     @property
@@ -487,6 +519,7 @@ class ApplyTrustedBudget(_Effect):
     """Apply the PodDisruptionBudget that keeps `min_available` trusted nodes running."""
 
     min_available: int
+    order = Order.PREREQUISITES
 
     @property
     def retry_key(self) -> Hashable:
@@ -617,6 +650,9 @@ class PublishEvent(_Effect):
         return f"{self.reason}: {self.message}"
 
 
+PatchPod = LabelPod | SetGovernanceLabel | SetPrimaryLabel | AnnotatePod
+"""The effects that change a pod's labels or annotations."""
+
 SignAsMember = AcknowledgeState | Propose | Withdraw
 """The effects that need the key of the operator member."""
 
@@ -657,10 +693,7 @@ Effect = (
     | ReleasePod
     | StopSidecars
     | DeleteConfigMap
-    | LabelPod
-    | SetGovernanceLabel
-    | SetPrimaryLabel
-    | AnnotatePod
+    | PatchPod
     | SetOwnerReference
     | HoldPod
     | RoutineEffect

@@ -524,6 +524,8 @@ class RefusedEffect:
     since: datetime
     passing: bool = False
     has_different_inputs: bool = False
+    repeated_for: timedelta = timedelta()
+    """The time from the first to the last of the consecutive tries that were refused for this `reason`."""
 
 
 @dataclass(frozen=True)
@@ -607,6 +609,8 @@ class Observation:
     """The events that this operator process has published, or that were permanently refused."""
     refusals: tuple[RefusedEffect, ...] = ()
     """The effects that are still requested and were refused on their last try."""
+    are_writes_slow: bool = False
+    """Whether a write to the API server is slow now, or was slow a short while ago."""
     request_failures: Mapping[NodeRequest, RequestFailure | None] = field(default_factory=dict)
     """The outcome of the last request of each kind. None means success. A kind is absent until it is first sent."""
     events: Mapping[str, tuple[EventView, ...]] = field(default_factory=dict)

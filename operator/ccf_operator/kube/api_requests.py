@@ -6,15 +6,16 @@ import asyncio
 import json
 from collections.abc import Awaitable, Callable, Mapping
 from enum import StrEnum
+from functools import partial
 from typing import Any
 from urllib.parse import quote
 
 import aiohttp
 from kubernetes.aio.utils import DEFAULT_RETRY, on_error
 
-from ccf_operator.kube.errors import Conflict, Invalid, NotFound, Unavailable, from_answer
+from ccf_operator.kube.errors import Conflict, Invalid, NotFound, Unavailable, WouldStopNode, from_answer
 from ccf_operator.kube.request_queue import Lane, RequestQueue
-from ccf_operator.model import labels
+from ccf_operator.model import labels, patch_guard
 
 Raw = dict[str, Any]
 
@@ -98,11 +99,14 @@ class ApiRequests:
     Requests raise only `KubeError` (see `kube.errors`).
     """
 
-    def __init__(self, client: Any, call_timeout: float, write_timeout: float, answered: Answered) -> None:
+    def __init__(
+        self, client: Any, call_timeout: float, write_timeout: float, answered: Answered, *, has_patch_guard: bool
+    ) -> None:
         """`client` comes from `kube.connection.connect`. The timeouts for reads and for writes are in seconds."""
         self._client = client
         self._read_timeout, self._write_timeout = call_timeout, write_timeout
         self._answered = answered
+        self._has_patch_guard = has_patch_guard
         self._turns = RequestQueue()
 
     def is_busy(self) -> bool:
@@ -141,22 +145,26 @@ class ApiRequests:
             query["continue"] = token
 
     async def _json_patch(self, kind: str, namespace: str, name: str, patch: list[Raw], subresource: str = "") -> Raw:
-        return await self._request(
-            "PATCH",
-            resource_path(kind, namespace, name, subresource),
-            body=patch,
-            query={"fieldManager": labels.FIELD_MANAGER},
-            content_type="application/json-patch+json",
-        )
+        return await self._patch(kind, namespace, name, patch, "application/json-patch+json", subresource)
 
     async def _merge_patch(self, kind: str, namespace: str, name: str, patch: Mapping[str, Any]) -> Raw:
-        return await self._request(
-            "PATCH",
-            resource_path(kind, namespace, name),
-            body=dict(patch),
-            query={"fieldManager": labels.FIELD_MANAGER},
-            content_type="application/merge-patch+json",
-        )
+        return await self._patch(kind, namespace, name, dict(patch), "application/merge-patch+json")
+
+    async def _patch(
+        self, kind: str, namespace: str, name: str, patch: Raw | list[Raw], content_type: str, subresource: str = ""
+    ) -> Raw:
+        """Send a patch. Without the patch guard, try it in a dry run first if it could stop a node (rule 45).
+
+        That is best effort, because a webhook can be silent in the dry run and respond to the real request.
+        """
+        path, query = resource_path(kind, namespace, name, subresource), {"fieldManager": labels.FIELD_MANAGER}
+        send = partial(self._request, "PATCH", path, body=patch, content_type=content_type)
+        before = await self.find(kind, namespace, name) if kind == "Pod" and not self._has_patch_guard else None
+        if before is not None and patch_guard.is_guarded(before):
+            after = await send(query={**query, "dryRun": "All"})
+            if changes := patch_guard.harmful_changes(before, after):
+                raise WouldStopNode(f"{patch_guard.REFUSAL}. In a dry run, admission changed {' and '.join(changes)}.")
+        return await send(query=query)
 
     async def _patch_metadata(
         self, kind: str, namespace: str, name: str, uid: str, changes: Mapping[str, Any]

@@ -57,6 +57,10 @@ class SecretNotAllowed(KubeError):
     """The operator did not send the request, because the pod uses a Secret that `allowedSecrets` does not allow."""
 
 
+class WouldStopNode(KubeError):
+    """The operator did not send a pod's update, because its dry run changed an image or the deadline."""
+
+
 class Invalid(KubeError):
     """The API server does not accept the object."""
 

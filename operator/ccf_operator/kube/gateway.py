@@ -68,12 +68,14 @@ class Gateway(ApiRequests):
         write_timeout: float = WRITE_TIMEOUT,
         identity: str = "ccf-operator",
         answered: Answered = lambda _method, _code: None,
+        has_patch_guard: bool = False,
     ) -> None:
         """`client` comes from `connect`. `identity` is the reporter of Events.
 
         `call_timeout` limits reads and requests for the Lease, and `write_timeout` all other writes, in seconds.
+        `has_patch_guard` is whether the cluster refuses pod updates that would stop a node.
         """
-        super().__init__(client, call_timeout, write_timeout, answered)
+        super().__init__(client, call_timeout, write_timeout, answered, has_patch_guard=has_patch_guard)
         self._identity = identity
 
     @classmethod
@@ -85,10 +87,18 @@ class Gateway(ApiRequests):
         write_timeout: float = WRITE_TIMEOUT,
         identity: str = "ccf-operator",
         answered: Answered = lambda _method, _code: None,
+        has_patch_guard: bool = False,
     ) -> Self:
         """Return a gateway with a new connection. See `kube.connection.connect` for how credentials are chosen."""
         client = await connect(kubeconfig)
-        return cls(client, call_timeout=call_timeout, write_timeout=write_timeout, identity=identity, answered=answered)
+        return cls(
+            client,
+            call_timeout=call_timeout,
+            write_timeout=write_timeout,
+            identity=identity,
+            answered=answered,
+            has_patch_guard=has_patch_guard,
+        )
 
     async def close(self) -> None:
         """Close the connections."""
@@ -503,25 +513,29 @@ class Gateway(ApiRequests):
         """Remove the operator's finalizer from the RoleBinding with this UID."""
         return await self._remove_finalizer("RoleBinding", namespace, name, uid, labels.RIGHTS_FINALIZER)
 
-    async def patch_labels(
-        self, namespace: str, name: str, uid: str, changes: Mapping[str, str | None], confirm: Confirm | None = None
+    async def patch_pod(
+        self,
+        namespace: str,
+        name: str,
+        uid: str,
+        new_labels: Mapping[str, str | None],
+        annotations: Mapping[str, str | None] | None = None,
+        confirm: Confirm | None = None,
     ) -> Outcome:
-        """Set labels on the pod with this UID. A value of None removes the label.
+        """Set labels and annotations on the pod with this UID. A value of None removes the key.
 
         `confirm` can prevent the write by raising an exception. As in `apply`, the write then requires the
         resourceVersion that was read before `confirm` ran, and raises Conflict if the pod has changed.
         """
-        metadata: Raw = {"labels": dict(changes)}
+        metadata: Raw = {"labels": dict(new_labels)}
+        if annotations:
+            metadata["annotations"] = dict(annotations)
         if confirm is not None:
             if (existing := await self.get_pod(namespace, name)) is None:
                 return Outcome.GONE
             await confirm()
             metadata["resourceVersion"] = existing["metadata"]["resourceVersion"]
         return await self._patch_metadata("Pod", namespace, name, uid, metadata)
-
-    async def annotate_pod(self, namespace: str, name: str, uid: str, changes: Mapping[str, str | None]) -> Outcome:
-        """Set annotations on the pod with this UID. A value of None removes the annotation."""
-        return await self._patch_metadata("Pod", namespace, name, uid, {"annotations": dict(changes)})
 
     async def expire_pod(self, namespace: str, name: str, uid: str) -> Outcome:
         """Give the pod with this UID a deadline that has passed, so that the kubelet stops its containers."""

@@ -11,11 +11,21 @@ import re
 
 from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.kube.errors import Conflict, Forbidden, Invalid, KubeError, NameTaken, NotFound, SecretNotAllowed
+from ccf_operator.model import patch_guard
+
+_IMMUTABLE_POD_FIELD = re.compile(
+    r"pod updates may not (change fields other than|add or remove containers)"
+    r"|existing toleration can not be modified"
+    r"|spec\.activeDeadlineSeconds: Invalid value: .*(previous value|positive integer to nil)"
+)
+"""The operator's updates change none of these fields, so admission has changed them."""
 
 _BY_MESSAGE: tuple[tuple[re.Pattern[str], ObstacleReason], ...] = (
     (re.compile(r"failed calling webhook|failed to call webhook"), ObstacleReason.WEBHOOK_FAILED),
     (re.compile(r"admission webhook .* denied the request"), ObstacleReason.ADMISSION_DENIED),
+    (re.compile(patch_guard.REFUSAL), ObstacleReason.POD_REWRITTEN),
     (re.compile(r"ValidatingAdmissionPolicy .* denied request"), ObstacleReason.POLICY_DENIED),
+    (_IMMUTABLE_POD_FIELD, ObstacleReason.POD_REWRITTEN),
     (re.compile(r"exceeded quota|insufficient quota|failed quota|unknown for quota"), ObstacleReason.QUOTA_EXCEEDED),
     (re.compile(r"(minimum|maximum) \S+ usage per \w+ is|limit to request ratio"), ObstacleReason.LIMIT_RANGE_VIOLATED),
     (re.compile(r"against any security context constraint"), ObstacleReason.SECURITY_CONTEXT_CONSTRAINTS),

@@ -487,7 +487,7 @@ MUTATIONS = (
     Mutation(
         31,
         "the label is added before the old nodes have lost it",
-        "domain.governance.endpoint.has_other_pods",
+        "domain.nodes.service_labels.has_other_pods",
         lambda *_: False,
         UnitTest(
             "histories.service.test_member_endpoint", "test_the_label_is_not_added_before_the_old_nodes_have_lost_it"

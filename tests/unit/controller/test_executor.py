@@ -1,6 +1,5 @@
 from __future__ import annotations
 
-from datetime import UTC, datetime
 from typing import Any
 
 import pytest
@@ -9,25 +8,15 @@ from ccf_operator.api.node_status import Command
 from ccf_operator.api.service_status import Configuration
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.controller.execute.executor import Executor, Failure, in_order
+from ccf_operator.controller.execute.executor import Executor, Failure
 from ccf_operator.controller.network_object import to_wire
 from ccf_operator.controller.observe.observer import Observer
 from ccf_operator.controller.operator_member import OperatorMember
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import (
-    AcknowledgeState,
-    ApplyServices,
     CreateClaim,
     CreateNode,
-    CreateSnapshot,
-    DeletePod,
-    DeleteRetiredNode,
-    Effect,
     FillVolume,
-    LabelPod,
-    PublishEvent,
-    RemoveFinalizer,
-    SetGovernanceLabel,
 )
 from ccf_operator.domain.nodes.new_records import new_node
 from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec
@@ -39,33 +28,6 @@ from ccf_operator.render.claim import claim
 from ccf_operator.render.node_spec import Platform
 from support.domain.given import context, observation, spec, status, volume
 from unit.controller.api_server import Answer, ApiServer
-
-EVENT, LABEL, APPLY = (
-    PublishEvent("Lost", "it is lost", datetime(2026, 1, 1, tzinfo=UTC)),
-    LabelPod("a", "1", ()),
-    ApplyServices(),
-)
-
-
-def test_pod_effects_run_after_pvc_creation_and_before_other_effects() -> None:
-    effects: tuple[Effect, ...] = (EVENT, CreateNode("a"), LABEL, DeletePod("b", "2"), CreateClaim("v"), APPLY)
-    assert in_order(effects) == ([CreateClaim("v")], [CreateNode("a"), DeletePod("b", "2")], [EVENT, LABEL, APPLY])
-
-
-@pytest.mark.parametrize(
-    "asks", [AcknowledgeState("a", "0e", "token"), DeleteRetiredNode("a", "0e"), CreateSnapshot("a")]
-)
-def test_requests_to_nodes_run_after_other_effects(asks) -> None:
-    assert in_order((asks, EVENT, LABEL))[2] == [EVENT, LABEL, asks]
-
-
-def test_governance_label_of_a_deleted_pod_is_removed_directly_after_the_deletion():
-    other, same, delete = SetGovernanceLabel("a", "1", None), SetGovernanceLabel("b", "2", None), DeletePod("b", "2")
-    assert in_order((EVENT, other, same, delete)) == ([], [other, delete], [same, EVENT])
-
-
-def test_finalizer_is_removed_after_all_other_effects() -> None:
-    assert in_order((RemoveFinalizer(), EVENT, LABEL))[2] == [EVENT, LABEL, RemoveFinalizer()]
 
 
 def plan_node(command: Command, **fields: object) -> Draft:

@@ -1,7 +1,8 @@
 """Safety checks that the executor runs immediately before it applies an effect (an action that a reconcile requested).
 
 An effect can run long after the reconcile that requested it, for example if the operator was paused. These checks read
-the current state from the API server, and raise an exception if the effect is no longer safe.
+the current state from the API server, and raise an exception if the effect is no longer safe. A webhook can delay the
+write further, so a write that must not undo a newer one also requires a resourceVersion.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from ccf_operator.kube.errors import Conflict, NameTaken, Newer, SpecMismatch
 from ccf_operator.kube.gateway import Confirm, Gateway, Raw
 from ccf_operator.kube.ownership import config_digest, owner_uid
 from ccf_operator.kube.parsing import identity_view, persistent_volume_view
-from ccf_operator.model import names
+from ccf_operator.model import labels, names
 from ccf_operator.model.command_lines import kubectl_command
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.node_spec import NotRenderable
@@ -64,6 +65,21 @@ async def check_volume_survives(gateway: Gateway, observation: Observation, pod:
             f"Pod {pod} uses PVC {volume}, which is being deleted. Releasing the pod would delete PersistentVolume "
             f"{name}."
         )
+
+
+async def version_with_observed_memory(gateway: Gateway, observation: Observation, volume: str) -> str | None:
+    """Return the current resourceVersion of a PVC, or raise Conflict if its archive annotation has changed.
+
+    A write that requires this version cannot overwrite a newer annotation, however late it arrives. The observed
+    version is no use, because the same reconcile often changes the PVC's other annotation first.
+    """
+    found, observed = await gateway.get_claim(observation.namespace, volume), observation.claims.get(volume)
+    if found is None or observed is None:
+        return None
+    memory = (found["metadata"].get("annotations") or {}).get(labels.ARCHIVE_ANNOTATION)
+    if memory != observed.annotations.get(labels.ARCHIVE_ANNOTATION):
+        raise Conflict(f"The archive annotation of PVC {volume} changed after the operator planned this action.")
+    return str(found["metadata"]["resourceVersion"])
 
 
 def check_restore_source(network: NetworkRef, existing: Raw | None, wanted: Mapping[str, Any]) -> None:

@@ -2,7 +2,7 @@
 
 An effect is one requested action, such as creating a pod. Every effect is idempotent. A failed effect does not stop the
 others, and the next reconcile requests it again. The safety checks that run immediately before an effect are in
-`effect_checks.py`.
+`effect_checks.py`, and `jobs.py` decides which effects run together.
 """
 
 from __future__ import annotations
@@ -22,7 +22,10 @@ from ccf_operator.ccf import node_client
 from ccf_operator.ccf.node_client import RemoveRefused, SnapshotRefused
 from ccf_operator.contract.volume_annotation import read_annotation, write_annotation
 from ccf_operator.controller.execute import effect_checks as checks
+from ccf_operator.controller.execute.job_runner import PATIENCE, JobRunner
+from ccf_operator.controller.execute.jobs import Job, jobs_for
 from ccf_operator.controller.execute.owned_objects import OwnedObjects
+from ccf_operator.controller.execute.pod_patches import send_patches
 from ccf_operator.controller.execute.refused_effects import RefusedEffects, dependencies, refusal
 from ccf_operator.controller.network_object import Unreadable
 from ccf_operator.controller.operator_member import NotSigned, OperatorMember, Recipient
@@ -30,7 +33,7 @@ from ccf_operator.controller.pod_creation import create_helper_pod, create_if_al
 from ccf_operator.controller.watches.watch_gaps import WatchGaps
 from ccf_operator.domain import effects as fx
 from ccf_operator.domain.cluster.owner_references import known_network_uids
-from ccf_operator.domain.effects import Effect, NodeRequest, Order
+from ccf_operator.domain.effects import Effect, NodeRequest
 from ccf_operator.domain.governance.endpoint import service_for_members
 from ccf_operator.domain.nodes.sidecars import services_ignore_readiness
 from ccf_operator.domain.observation import Observation, PodView, RefusedEffect, RequestFailure
@@ -91,9 +94,14 @@ class Executor:
     """The namespaces that the operator manages. Empty means all namespaces."""
     gaps: WatchGaps = field(default_factory=WatchGaps)
     """Records when the watches may have missed events."""
+    runner: JobRunner = field(default_factory=JobRunner)
     objects: OwnedObjects = field(init=False)
     _published: set[fx.PublishEvent] = field(default_factory=set)
     _refusals: RefusedEffects = field(default_factory=RefusedEffects)
+    _failures: list[Failure] = field(default_factory=list)
+    """The failures that `execute` has not returned yet."""
+    _helper_pods: dict[Effect, str] = field(default_factory=dict)
+    """The name of the helper pod that each unfinished effect creates."""
 
     def __post_init__(self) -> None:
         self.objects = OwnedObjects(self.gateway, self.gaps)
@@ -101,41 +109,46 @@ class Executor:
     async def execute(
         self, effects: tuple[Effect, ...], raw: Raw, observation: Observation, status: NetworkStatus
     ) -> list[Failure]:
-        """Apply the effects in their `Order`, and return the failures.
+        """Apply the effects, and return the failures since the last call. Slow writes continue in the background.
 
         `raw` is the CCFNetwork, and `status` is the status that was just written.
         """
-        failures: list[Failure] = []
-        taken = self.objects.taken
+        self.objects.use_spec(observation.spec)
         self._published &= {effect for effect in effects if isinstance(effect, fx.PublishEvent)}
-
         self._refusals.keep(effects)
-
-        async def attempt(effect: Effect) -> None:
-            if not self._refusals.is_due(effect, dependencies(effect, observation)):
-                return
-            with tracing.span(type(effect).__name__):
-                failure = await self._attempt(effect, raw, observation, status)
-            if failure is not None:
-                failures.append(failure)
-
-        volumes, pods, rest = in_order(effects)
-        for urgent in (volumes, pods):
-            async with asyncio.TaskGroup() as tasks:
-                for effect in urgent:
-                    tasks.create_task(attempt(effect))
-        for effect in rest:
-            if not (isinstance(effect, fx.PublishEvent) and self._cannot_publish(failures)):
-                await attempt(effect)
-        if self.objects.taken - taken:
-            await self.objects.find_all_taken(observation, status)
+        due = [effect for effect in effects if self._refusals.is_due(effect, dependencies(effect, observation))]
+        requests = [effect for effect in due if isinstance(effect, fx.NodeRequestEffect)]
+        writes = jobs_for(effect for effect in due if not isinstance(effect, fx.NodeRequestEffect))
+        apply = partial(self._apply, raw=raw, observation=observation, status=status)
+        # A signed message must be sent within `SIGNED_WITHIN`, so it cannot wait for a write. The reconcile always
+        # waits for it, because the next one must see the proposal.
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(self._attempt_in_turn(requests, raw, observation, status))
+            tasks.create_task(self.runner.run(writes, apply, status))
+        failures, self._failures = self._failures, []
         return failures
+
+    def prepare_observation(self) -> None:
+        """Forget the writes that have finished. Call this before anything is read for an observation."""
+        self.runner.forget_finished()
+        unfinished = {effect for job in self.runner.unobserved for effect in job.effects}
+        self._helper_pods = {effect: pod for effect, pod in self._helper_pods.items() if effect in unfinished}
+
+    def with_unfinished_writes(self, observation: Observation) -> Observation:
+        """Return the observation with the delay of the writes, and without the helper pods that are being created.
+
+        Such a pod looks like a copy until a second write confirms it, so a reconcile would delete it.
+        """
+        creating = set(self._helper_pods.values())
+        pods = {name: pod for name, pod in observation.pods.items() if not (name in creating and pod.is_gated)}
+        return replace(observation, pods=pods, are_writes_slow=self.runner.are_writes_slow)
 
     async def is_cached_as_done(self, effect: Effect, observation: Observation, cached: CachedReads) -> bool:
         """Return whether the watch cache shows that an effect would change nothing. Raises KubeError."""
         if not isinstance(effect, fx.RoutineEffect):
             return False
         network = NetworkRef(observation.name, observation.namespace, observation.uid)
+        self.objects.use_spec(observation.spec)
         applied, removed = self.objects.is_cached_as_applied, self.objects.is_cached_as_removed
         match effect:
             case fx.ApplyServices(dns_suffixes):
@@ -177,46 +190,70 @@ class Executor:
     def next_try(self) -> float:
         """Return the seconds until the next retry of a refused effect."""
         due = self._refusals.next_due()
-        return NO_RETRY_DELAY if due is None else max(due, SHORTEST_RETRY_DELAY)
+        # A retry that is running, or that waits for another job, stays due. The end of a job wakes the loop.
+        shortest = PATIENCE if self.runner.running else SHORTEST_RETRY_DELAY
+        return NO_RETRY_DELAY if due is None else max(due, shortest)
 
-    def _cannot_publish(self, failures: list[Failure]) -> bool:
-        """Return whether publishing an Event failed with a temporary error in this reconcile.
+    async def _apply(self, job: Job, raw: Raw, observation: Observation, status: NetworkStatus) -> None:
+        taken = self.objects.taken
+        if job.patches:
+            await self._patch_pod(job.patches, observation, status)
+        else:
+            await self._attempt_in_turn(job.effects, raw, observation, status)
+        if self.objects.taken - taken:
+            await self.objects.find_all_taken(observation, status)
 
-        If so, the caller leaves the remaining Events for the next reconcile.
-        """
-        return any(isinstance(one.effect, fx.PublishEvent) and one.effect not in self._published for one in failures)
+    async def _patch_pod(self, patches: Sequence[fx.PatchPod], observation: Observation, status: NetworkStatus) -> None:
+        network = NetworkRef(observation.name, observation.namespace, observation.uid)
+        confirm = checks.status_unchanged(self.gateway, network, status, service_for_members)
+        with tracing.span("PatchPod"):
+            async for patch, result in send_patches(self.gateway, network.namespace, patches, confirm):
+                self._record(patch, result, observation, status)
 
-    async def _attempt(
-        self, effect: Effect, raw: Raw, observation: Observation, status: NetworkStatus
-    ) -> Failure | None:
+    async def _attempt_in_turn(
+        self, effects: Sequence[Effect], raw: Raw, observation: Observation, status: NetworkStatus
+    ) -> None:
+        for effect in effects:
+            with tracing.span(type(effect).__name__):
+                try:
+                    result: str | Exception = await self._do(effect, raw, observation, status)
+                except _EXPECTED_ERRORS as error:
+                    result = error
+                self._record(effect, result, observation, status)
+            if isinstance(effect, fx.PublishEvent) and effect not in self._published:
+                return  # The error is temporary, so the remaining Events wait for the next reconcile.
+
+    def _record(self, effect: Effect, result: str | Exception, observation: Observation, status: NetworkStatus) -> None:
+        """Log the word or the error with which an effect ended, and schedule its retry."""
         subject = effect.subject
         node = subject.name if subject is not None and subject.kind in ("Pod", "ConfigMap") else None
         log = _log.bind(effect=type(effect).__name__, node=node)
-        try:
-            outcome = await self._do(effect, raw, observation, status)
-        except _EXPECTED_ERRORS as error:
-            is_event = isinstance(effect, fx.PublishEvent)  # Do not publish an event about a failed event.
-            log.log(
-                logging.INFO if is_event else logging.WARNING, "effect failed", error=str(error), detail=effect.detail
-            )
-            passing = is_event or isinstance(error, _TRANSIENT_ERRORS)
-            self._refusals.record_answer(effect, error)
-            is_optional = isinstance(effect, fx.ApplyGovernanceService | fx.ApplyPrimaryService)
-            is_in_names_taken = isinstance(error, NameTaken) and not is_optional
-            if not is_in_names_taken and not isinstance(error, checks.VolumeWouldBeDeleted):
-                self._refusals.refuse(
-                    refusal(effect, error, observation, passing=passing),
-                    dependencies(effect, observation),
-                    urgent=status.attempt is not None or status.start is not None,
-                    least_pause=retry_after(error),
-                )
-            return Failure(effect, str(error), passing)
-        if outcome:
-            log.info(outcome, detail=effect.detail)
+        if isinstance(result, Exception):
+            level = logging.INFO if isinstance(effect, fx.PublishEvent) else logging.WARNING
+            log.log(level, "effect failed", error=str(result), detail=effect.detail)
+            self._record_failure(effect, result, observation, status)
+        elif result:
+            log.info(str(result), detail=effect.detail)
             self._refusals.done(effect)
         else:
             self._refusals.forget(effect)
-        return None
+
+    def _record_failure(
+        self, effect: Effect, error: Exception, observation: Observation, status: NetworkStatus
+    ) -> None:
+        is_event = isinstance(effect, fx.PublishEvent)  # Do not publish an event about a failed event.
+        passing = is_event or isinstance(error, _TRANSIENT_ERRORS)
+        self._refusals.record_answer(effect, error)
+        is_optional = isinstance(effect, fx.ApplyGovernanceService | fx.ApplyPrimaryService)
+        is_in_names_taken = isinstance(error, NameTaken) and not is_optional
+        if not is_in_names_taken and not isinstance(error, checks.VolumeWouldBeDeleted):
+            self._refusals.refuse(
+                refusal(effect, error, observation, passing=passing),
+                dependencies(effect, observation),
+                urgent=status.attempt is not None or status.start is not None,
+                least_pause=retry_after(error),
+            )
+        self._failures.append(Failure(effect, str(error), passing))
 
     async def _do(self, effect: Effect, raw: Raw, observation: Observation, status: NetworkStatus) -> str:
         """Apply one effect. Return a word for the log, or an empty string if there was nothing to do."""
@@ -224,7 +261,11 @@ class Executor:
         namespace, spec, image = network.namespace, observation.spec, self.platform.stage_image
         gateway, objects, owners = self.gateway, self.objects, known_network_uids(observation, status)
         create_pod = partial(create_if_allowed, observation.allowed_secrets, objects.create)
-        create_helper = partial(create_helper_pod, gateway, create_pod, pods=spec.pods)
+
+        async def create_helper(manifest: Raw) -> str:
+            self._helper_pods[effect] = manifest["metadata"]["name"]
+            return await create_helper_pod(gateway, create_pod, manifest, spec.pods)
+
         match effect:
             case fx.CreateClaim(volume):
                 return await objects.create(claim(spec, network, volume, _last_node_on(status, volume)))
@@ -233,13 +274,13 @@ class Executor:
             case fx.AnnotateClaim(volume, uid, annotation):
                 observed_claim = observation.claims.get(volume)
                 version = observed_claim.version if observed_claim is not None else None
-                changes = {labels.VOLUME_ANNOTATION: annotation}
+                changes: dict[str, str | None] = {labels.VOLUME_ANNOTATION: annotation}
                 # Require the observed version, because a newer annotation may describe a later service.
                 return str(await gateway.annotate_claim(namespace, volume, uid, version, changes))
             case fx.RememberArchive(volume, uid, memory):
-                return str(
-                    await gateway.annotate_claim(namespace, volume, uid, None, {labels.ARCHIVE_ANNOTATION: memory})
-                )
+                version = await checks.version_with_observed_memory(gateway, observation, volume)
+                changes = {labels.ARCHIVE_ANNOTATION: memory}
+                return str(await gateway.annotate_claim(namespace, volume, uid, version, changes))
             case fx.ExpandClaim(volume, uid, size):
                 return str(await gateway.expand_claim(namespace, volume, uid, size))
             case fx.CreateVolumeSnapshot(name, volume, class_name):
@@ -293,15 +334,8 @@ class Executor:
                 return str(await gateway.remove_pod_finalizer(namespace, pod, uid))
             case fx.DeleteConfigMap(name):
                 return str(await gateway.delete("ConfigMap", namespace, name, uid=None))
-            case fx.LabelPod(pod, uid, changes):
-                return str(await gateway.patch_labels(namespace, pod, uid, dict(changes)))
-            case fx.SetServiceLabel(pod, uid, None):
-                return str(await gateway.patch_labels(namespace, pod, uid, {effect.label: None}))
-            case fx.SetServiceLabel(pod, uid):
-                confirm = checks.status_unchanged(gateway, network, status, service_for_members)
-                return str(await gateway.patch_labels(namespace, pod, uid, {effect.label: "true"}, confirm))
-            case fx.AnnotatePod(pod, uid, changes):
-                return str(await gateway.annotate_pod(namespace, pod, uid, dict(changes)))
+            case fx.LabelPod() | fx.SetServiceLabel() | fx.AnnotatePod():
+                raise AssertionError("The patches of a pod are sent together.")
             case fx.StopSidecars(pod, uid):
                 return str(await gateway.expire_pod(namespace, pod, uid))
             case fx.HoldPod(pod, uid):
@@ -456,7 +490,11 @@ class Executor:
             known.backup.created_at = volume_snapshot_view(snapshot).taken_at if snapshot is not None else None
         known.claim_uid = existing["metadata"]["uid"]
         annotation = write_annotation(known)
-        metadata = {"labels": {labels.NETWORK: network.name}, "annotations": {labels.VOLUME_ANNOTATION: annotation}}
+        metadata = {
+            "labels": {labels.NETWORK: network.name},
+            "annotations": {labels.VOLUME_ANNOTATION: annotation},
+            "resourceVersion": existing["metadata"]["resourceVersion"],  # A late write must not undo `HideVolume`.
+        }
         return str(await self.gateway.mark_claim(network.namespace, volume, existing["metadata"]["uid"], metadata))
 
     async def _unlabel_restored_volume(self, observation: Observation, volume: str, uid: str) -> str:
@@ -489,25 +527,6 @@ class Executor:
         confirm = checks.safe_to_sign(self.gateway, network, status, observation.now)
         recipient = Recipient(host, node_id, certificate)
         return await self.member.sign(message, network.namespace, wanted.secret_ref.name, recipient, confirm)
-
-
-def in_order(effects: tuple[Effect, ...]) -> tuple[list[Effect], list[Effect], list[Effect]]:
-    """Split the effects into three lists, which the executor applies one after the other.
-
-    The first list has the effects on volumes and the second has those on pods. The effects within each of these two run
-    concurrently. The third list has all other effects, which run one at a time.
-
-    A pod is deleted before its governance label changes. After any update of a pod, the kubelet waits for its next
-    listing of the containers, which would delay the termination by up to a second.
-    """
-    groups: dict[Order, list[Effect]] = {position: [] for position in Order}
-    deleted = {effect.uid for effect in effects if isinstance(effect, fx.DeletePod)}
-    for effect in effects:
-        if isinstance(effect, fx.SetGovernanceLabel) and effect.uid in deleted:
-            groups[Order.NORMAL].insert(0, effect)
-        else:
-            groups[effect.order].append(effect)
-    return groups[Order.VOLUMES], groups[Order.PODS], groups[Order.NORMAL] + groups[Order.LAST]
 
 
 def _address_and_id(

@@ -9,6 +9,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Hashable, Iterable
 from dataclasses import dataclass, field, replace
+from datetime import timedelta
 
 from ccf_operator.api.obstacle_status import ObstacleSource
 from ccf_operator.ccf.node_client import RemoveRefused, SnapshotRefused
@@ -32,6 +33,8 @@ class _Refused:
     dependencies: object
     tries: int
     due: float
+    reason_since: float
+    """When the tries began to be refused for the current reason."""
 
 
 @dataclass
@@ -68,11 +71,14 @@ class RefusedEffects:
             return
         known = self._refused.get(key)
         tries = known.tries + 1 if known is not None and known.dependencies == dependencies else 1
+        now = self.clock()
+        reason_since = known.reason_since if known is not None and known.refusal.reason == refusal.reason else now
         if known is not None:
-            refusal = replace(refusal, since=min(known.refusal.since, refusal.since))
+            since = min(known.refusal.since, refusal.since)
+            refusal = replace(refusal, since=since, repeated_for=timedelta(seconds=now - reason_since))
         longest = URGENT if urgent else LONGEST
         pause = _retry_delay(tries, longest, passing=refusal.passing)
-        self._refused[key] = _Refused(refusal, dependencies, tries, self.clock() + max(pause, least_pause))
+        self._refused[key] = _Refused(refusal, dependencies, tries, now + max(pause, least_pause), reason_since)
 
     def record_answer(self, effect: Effect, error: Exception) -> None:
         """Record how a node answered a request that failed. Other errors change nothing."""

@@ -90,13 +90,16 @@ class NetworkLoop:
             namespace=network.namespace, network=network.name, attempt=None, node=None
         )
         _log.info("started managing network")
-        while self._current.state is not State.GONE:
-            request_queue.priority.set(Priority.LOW if self.low_priority else Priority.HIGH)
-            try:
-                await self._reconcile()
-            except Exception as error:
-                await self._handle_error(error)
-            await self._wait()
+        try:
+            while self._current.state is not State.GONE:
+                request_queue.priority.set(Priority.LOW if self.low_priority else Priority.HIGH)
+                try:
+                    await self._reconcile()
+                except Exception as error:
+                    await self._handle_error(error)
+                await self._wait()
+        finally:
+            await network.executor.runner.close()  # No write may continue after the operator has lost its Lease.
         self._trace_log.info("network was deleted")
         network.metrics.network_gone(network.uid)
         if self.awaited is not None:

@@ -7,6 +7,7 @@ plan is discarded. `controller.networks.loop` decides when a reconcile runs.
 
 from __future__ import annotations
 
+import asyncio
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -125,11 +126,14 @@ class Reconciler:
         after = to_wire(plan.status)
         must_write = after != before or self.status_writer.needs_rewrite(raw)
         if must_write:
+            write_began = asyncio.get_running_loop().time()
             try:
                 with tracing.span("write status"):
                     raw = await self.status_writer.compare_and_swap(raw, after)
             except (Conflict, NotFound):
                 return Result(Outcome.CHANGED)  # the plan is based on an outdated object, so none of it may run
+            if not only_maintains(plan.effects):  # Otherwise, the write that withdraws the report would renew it.
+                self.executor.runner.record_write(write_began)
             _log_change(before, after)
         self.record_metrics(observation, plan.status)
 
@@ -149,7 +153,8 @@ class Reconciler:
         if must_write:
             return Result(Outcome.CHANGED, observation, requeue_after)
         self.read_version = resource_version(raw)
-        may_idle = requeue_after == STEADY and not failures and not self.may_miss_changes(began)
+        are_writes_done = not (failures or self.executor.runner.unobserved or observation.are_writes_slow)
+        may_idle = requeue_after == STEADY and are_writes_done and not self.may_miss_changes(began)
         if may_idle and (is_repeated or only_maintains(plan.effects)):
             steady = steady_network(ReadOnlyContext(observation, plan.status))
             if steady is not None:
@@ -162,7 +167,8 @@ class Reconciler:
     async def observe(self, raw: Raw) -> Observation:
         """Observe the network whose object was just read. Raises KubeError and Unreadable."""
         with tracing.span("observe"):
-            return await self.observer.observe(
+            self.executor.prepare_observation()
+            observation = await self.observer.observe(
                 raw,
                 await self.executor.objects.names_taken(),
                 self.executor.published,
@@ -170,6 +176,7 @@ class Reconciler:
                 self.monitor.committed if self.monitor is not None else None,
                 self.executor.request_failures,
             )
+            return self.executor.with_unfinished_writes(observation)
 
     def may_miss_changes(self, began: float) -> bool:
         """Return whether the loop could miss a change if it became idle now. `began` is when the reconcile started.

@@ -19,6 +19,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import SetGovernanceLabel
 from ccf_operator.domain.membership.known_to_primary import is_response_pending
 from ccf_operator.domain.nodes.records import current_configuration, voting_node_ids
+from ccf_operator.domain.nodes.service_labels import has_other_pods
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.quorum.node_verdict import has_failed, is_working
 from ccf_operator.domain.quorum.service import ServiceView, view_recorded_service
@@ -43,22 +44,23 @@ def governance_label_changes(context: ReadOnlyContext) -> list[SetGovernanceLabe
     """Return the effects that make the Service select the right pods.
 
     The label is removed from every other pod, because a node that was declared lost may still run. It is added only
-    after the operator has observed that no pod outside the service has it, because a removal can fail.
+    after the operator has observed that no pod outside the service can respond with it, because a removal can fail.
     """
     key = service_for_members(context.status)
     own = _pods_of_service(context, key)
     wanted = _selected_pods(context, own)
     labeled = {name: pod for name, pod in context.observation.pods.items() if _has_label(pod)}
     changes = [SetGovernanceLabel(name, labeled[name].uid, None) for name in sorted(labeled.keys() - wanted)]
-    if not has_other_pods(set(labeled), {pod.name for _, pod in own}):
+    if not has_other_pods(labeled.values(), {pod.name for _, pod in own}):
         missing = [pod for _, pod in own if pod.name in wanted and pod.name not in labeled]
         changes += [SetGovernanceLabel(pod.name, pod.uid, key) for pod in missing]
     return changes
 
 
-def has_other_pods(labeled: set[str], own: set[str]) -> bool:
-    """Return whether the Service still selects a pod that is not among the service's `own` pods."""
-    return not labeled <= own
+def has_pod_for_members(context: ReadOnlyContext) -> bool:
+    """Return whether the Service leads to a node of the service that the members should act on."""
+    own = _pods_of_service(context, service_for_members(context.status))
+    return any(record.ended is None and _has_label(pod) for record, pod in own)
 
 
 def _pods_of_service(context: ReadOnlyContext, key: str | None) -> list[tuple[NodeRecord, PodView]]:

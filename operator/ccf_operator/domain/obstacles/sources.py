@@ -32,6 +32,7 @@ from ccf_operator.domain.nodes.unexpected_answers import as_unusable, overdue_an
 from ccf_operator.domain.nodes.unresponsive import REPORTED_AFTER
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.obstacles import kubernetes_events
+from ccf_operator.domain.obstacles.admission import slow_writes
 from ccf_operator.domain.obstacles.services import may_be_missing, seconds_unready, service_problems
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.refused_secrets import refused_for_archive, refused_for_nodes
@@ -548,4 +549,5 @@ _SOURCES = (
     _endpoint_patterns,
     _refused_secrets,
     _omitted_sidecars,
+    slow_writes,
 )

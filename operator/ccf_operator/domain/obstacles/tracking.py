@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from datetime import datetime
 
-from ccf_operator.api.obstacle_status import Obstacle, ObstacleSource
+from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource
 from ccf_operator.model.text import printable_line
 
 KEPT = 20
@@ -45,5 +45,6 @@ def _identity(one: Obstacle) -> tuple[str, str, str]:
     return one.source.value, one.object, one.reason
 
 
-def _rank(one: Obstacle) -> tuple[int, datetime, str, str]:
-    return _ORDER.index(one.source), one.since, one.object, one.reason
+def _rank(one: Obstacle) -> tuple[bool, int, datetime, str, str]:
+    """The first obstacle gets the advice. Slow writes come last, because they alone block nothing."""
+    return one.reason == ObstacleReason.SLOW_WRITES, _ORDER.index(one.source), one.since, one.object, one.reason

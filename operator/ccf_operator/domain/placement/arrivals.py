@@ -22,6 +22,7 @@ from ccf_operator.api.node_status import NodeRecord, Placement, PodState
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.effects import CreateNode
 from ccf_operator.domain.observation import FINAL_PHASES, HostView
 from ccf_operator.domain.placement.best_zones import best_zones
 from ccf_operator.domain.placement.departures import Outgoing, cost_after
@@ -338,6 +339,9 @@ def has_placement_failed(context: ReadOnlyContext, record: NodeRecord) -> bool:
         return False
     if record.state not in (PodState.NOT_CREATED, PodState.UNSCHEDULED):
         return False
+    pod, observation = context.pod(record), context.observation
+    if pod is None and observation.are_writes_slow and observation.refusal(CreateNode, of=record.name) is None:
+        return False  # A webhook delays the pod, so the scheduler has not seen it yet.
     is_extra = has_all_nodes(context)
     wait = min(TENTATIVE_SURGE_WAIT if is_extra else TENTATIVE_WAIT, context.spec.recovery.start_deadline)
-    return context.now - record.planned_at > wait
+    return context.now - max(record.planned_at, pod.created_at if pod is not None else record.planned_at) > wait

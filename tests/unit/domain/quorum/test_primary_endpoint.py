@@ -26,13 +26,15 @@ def changes(labeled, answers, deleting="", **fields_of_a):
 
 
 def test_only_the_primary_gets_the_label_even_during_its_backfill() -> None:
-    assert changes("bx", HEALTHY) == [("b", None), ("x", None), ("a", OLD)]
+    assert changes("bx", HEALTHY) == [("b", None), ("x", None)]
     assert changes("", HEALTHY, backfill=Backfill.model_construct()) == [("a", OLD)]
     assert changes("a", HEALTHY) == []
 
 
 def test_deposed_primary_loses_the_label_although_it_still_claims_to_lead() -> None:
-    assert changes("a", ALONE | given.quorum("b", "c", members="abc", view=3)) == [("a", None), ("b", OLD)]
+    answers = ALONE | given.quorum("b", "c", members="abc", view=3)
+    assert changes("a", answers) == [("a", None)]
+    assert changes("", answers) == [("b", OLD)]
 
 
 def test_without_a_visible_majority_the_label_stays_until_the_primary_steps_down() -> None:

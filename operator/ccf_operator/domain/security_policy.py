@@ -47,7 +47,9 @@ def resolve_policy(spec: CCFNetworkSpec, data: Mapping[str, str | bytes] | None)
 
 
 def _check_size(spec: CCFNetworkSpec, policy: str, name: str) -> None:
-    room = ANNOTATIONS_LIMIT - sum(len(f"{key}{value}".encode()) for key, value in spec.pods.annotations.items())
+    shared = spec.object_metadata.annotations if spec.object_metadata is not None else None
+    annotations = {**(shared or {}), **spec.pods.annotations}
+    room = ANNOTATIONS_LIMIT - sum(len(f"{key}{value}".encode()) for key, value in annotations.items())
     if (size := len(encoded(policy))) > room:
         raise BadInput(
             f"{name} has {size} bytes as base64, but a pod's annotations have room for only {room}",

@@ -87,6 +87,8 @@ class StopReason(OpenEnum):
     """An administrator excluded the node's volume from the recovery."""
     ENDED = "Ended"
     """The candidate cannot recover its volume, for a reason unrelated to the ledger."""
+    LABELS_REFUSED = "LabelsRefused"
+    """The attempt needs a change to the node's labels, but admission would rewrite its pod."""
     LOSER = "Loser"
     """The operator chose another candidate."""
     ABANDONED = "Abandoned"

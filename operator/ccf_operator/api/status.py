@@ -25,6 +25,7 @@ from ccf_operator.api.decision import DecisionState
 from ccf_operator.api.deletion_status import ReportedDeletion
 from ccf_operator.api.governance_status import GovernanceStatus
 from ccf_operator.api.image_status import ImageRecord
+from ccf_operator.api.label_status import RefusedLabels
 from ccf_operator.api.node_status import NodeRecord, StopReason
 from ccf_operator.api.obstacle_status import Obstacle, UnexpectedAnswer
 from ccf_operator.api.operator_member_status import OperatorMemberStatus, ProposedSnapshot
@@ -330,6 +331,10 @@ class NetworkStatus(StatusModel):
         default_factory=list,
         description="Recovered networks that were lost before the operator knew whether the members had opened them. "
         "There is at most one for each value of `opening`.",
+    )
+    refused_labels: Internal[RefusedLabels | None] = Field(
+        default=None,
+        description="Set from the time when admission keeps a node from getting its labels, until all nodes have them.",
     )
     join_failures: JoinFailures | None = Field(
         default=None,

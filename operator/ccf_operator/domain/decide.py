@@ -25,6 +25,7 @@ from ccf_operator.domain.steps import (
     nodes,
     promotion,
     records,
+    refused_labels,
     service,
     standby,
     status_repair,
@@ -118,6 +119,8 @@ def decide(observation: Observation) -> Plan:
 
     # Exactly one of these manages the nodes: a recovery attempt, a manually started recovery, or scaling.
     outcome = nodes.reconcile_nodes(draft, view, loss)
+    # Whether a node of an attempt can be spared depends on the attempt's state in this reconcile.
+    refused_labels.stop_nodes_of_attempt(draft, outcome)
     # The proposals for the members follow from the plan for the nodes.
     nodes.reconcile_governance(draft, view, outcome)
     # A recovery attempt may have just replaced the service.
@@ -135,6 +138,8 @@ def decide(observation: Observation) -> Plan:
     summary.update_summary(draft, view, outcome, deletion)
     # The members get their address in the reconcile that asks them to act. The summary has just recorded any hold.
     kubernetes_objects.route_members(draft)
+    # All label changes have been requested now.
+    refused_labels.record_refused_labels(draft)
     return _finish(draft, deletion)
 
 

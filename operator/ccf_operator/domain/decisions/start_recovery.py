@@ -18,6 +18,7 @@ from ccf_operator.domain.decisions.preconditions import refuse_if, why_not_start
 from ccf_operator.domain.decisions.rulings import Ruling, StartRecovery
 from ccf_operator.domain.nodes.durability import is_synchronous
 from ccf_operator.domain.nodes.liveness import evidence_of_life, is_reported_running, is_selected_by_service
+from ccf_operator.domain.nodes.refused_labels import has_refused_labels
 from ccf_operator.domain.observation import DecisionView
 from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.quorum.quorum_loss import deciding_minority, majority
@@ -161,8 +162,9 @@ def may_stop_service(context: ReadOnlyContext) -> bool:
     """Return whether the operator may now stop the nodes for a manually started recovery.
 
     An earlier reconcile must have stored the request in the status, and the client Service must no longer select any
-    node.
+    node. A node that cannot lose its label keeps its clients until it stops.
     """
-    pods = (context.pod(record) for record in context.status.service_nodes() if record.ended is None)
+    running = (record for record in context.status.service_nodes() if record.ended is None)
+    pods = (context.pod(record) for record in running if not has_refused_labels(context.status, record.name))
     have_clients = any(pod is not None and is_selected_by_service(pod) for pod in pods)
     return context.observation.status.start is not None and not have_clients

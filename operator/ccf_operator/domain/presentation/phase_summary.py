@@ -36,6 +36,7 @@ from ccf_operator.domain.presentation import (
 from ccf_operator.domain.presentation.crash_summary import add_crashes
 from ccf_operator.domain.presentation.deadline_advice import add_deadlines
 from ccf_operator.domain.presentation.fallbacks import describe_fallbacks
+from ccf_operator.domain.presentation.label_advice import add_refused_labels
 from ccf_operator.domain.presentation.long_waits import add_long_wait
 from ccf_operator.domain.presentation.machine_advice import is_stuck_terminating, restart_machines
 from ccf_operator.domain.presentation.message import (
@@ -79,6 +80,7 @@ def with_obstacles(state: PhaseState, message: Message) -> Message:
         for one in obstacles_of(service_problems(context), {names.governance_service(context.name)}):
             message = message.with_details(shorten(one.message), "Members who use this Service may fail to connect.")
             message = message.preceded_by(step_for(one, context.namespace))
+    message = add_refused_labels(context, message)
     problem = add_obstacles(message.problem, context.status.obstacles)
     if state.reason is Reason.DELETED:
         return replace(message, problem=problem)

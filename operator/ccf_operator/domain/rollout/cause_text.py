@@ -39,6 +39,8 @@ def _describe(context: ReadOnlyContext, record: NodeRecord, cause: ReplacementCa
             return f"Node {record.name} runs on a cordoned Kubernetes node."
         case ReplacementCause.DISRUPTED:
             return describe_disruption(record, context.pod(record))
+        case ReplacementCause.LABELS_REFUSED:
+            return f"The labels of node {record.name} cannot change, because admission would rewrite its pod."
         case ReplacementCause.STORAGE_CLASS:
             return f"The spec requests the StorageClass {context.spec.storage.storage_class_name}."
         case ReplacementCause.REBALANCING:

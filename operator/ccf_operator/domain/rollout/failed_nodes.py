@@ -30,7 +30,13 @@ NO_ROOM_AFTER = timedelta(seconds=10)
 _DECIDED = frozenset({ReplacementCause.REQUESTED, ReplacementCause.REMOVAL_PROPOSED})
 _CAUSES = {
     NodeVerdict.UNKNOWN: _DECIDED,
-    NodeVerdict.FAILED: _DECIDED | {ReplacementCause.ABSENT, ReplacementCause.UNHEALTHY, ReplacementCause.DRAINED},
+    NodeVerdict.FAILED: {
+        *_DECIDED,
+        ReplacementCause.ABSENT,
+        ReplacementCause.UNHEALTHY,
+        ReplacementCause.DRAINED,
+        ReplacementCause.LABELS_REFUSED,  # The Services would otherwise keep sending clients to it.
+    },
 }
 """The causes for which a node that does not work is replaced. For any other cause, the rollout waits for the node."""
 

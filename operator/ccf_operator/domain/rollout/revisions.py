@@ -18,6 +18,7 @@ from ccf_operator.domain.membership.joiner_planning import service_joiners
 from ccf_operator.domain.membership.scaling import coming_joiners, removals_by_operator_member
 from ccf_operator.domain.nodes.disruptions import disruption_of
 from ccf_operator.domain.nodes.durability import may_respond_with_hung_disk
+from ccf_operator.domain.nodes.refused_labels import needs_replacement
 from ccf_operator.domain.placement.departures import Outgoing
 from ccf_operator.domain.quorum.eviction_protection import runs_in_pending_pod
 from ccf_operator.domain.quorum.node_verdict import is_working
@@ -38,6 +39,8 @@ class ReplacementCause(Enum):
     DRAINED = auto()
     DISRUPTED = auto()
     """Kubernetes is about to terminate the node's pod."""
+    LABELS_REFUSED = auto()
+    """The node needs a change to its labels, but admission would rewrite its pod."""
     STORAGE_CLASS = auto()
     REBALANCING = auto()
     OLD_REVISION = auto()
@@ -92,6 +95,8 @@ def replacement_cause(
     # The replacement of a disrupted primary would join through it, and never contact another node.
     if record.name != observed.primary and disruption_of(record, context.pod(record)):
         return ReplacementCause.DISRUPTED
+    if needs_replacement(context.status, record.name):
+        return ReplacementCause.LABELS_REFUSED
     if is_of_another_class(context, record.volume):
         return ReplacementCause.STORAGE_CLASS
     move = context.status.placement.move

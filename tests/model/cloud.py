@@ -333,6 +333,9 @@ class CloudHistory(ZonedHistory, ScrubbedHistory):
         self.vote_timer.check(self)
         check_surplus_claims(self)
         self.counts["reconcile"] += 1
+        self.counts.update(f"obstacle {it.reason}" for it in self.status.obstacles if it.source == "APIServer")
+        if self.status.refused_labels is not None:
+            self.counts["refused labels in an attempt" if self.status.attempt else "refused labels"] += 1
         if self.status.surplus_claims is not None:
             self.counts["surplus PVC"] += 1
         if self.vote_timer.is_running:

@@ -143,14 +143,14 @@ class FaultyEndpoints(History):
         partial = GovernanceState(reported.members, None, reported.proposals, str(answer), unusable=(answer,))
         return replace(observation, governance=partial)
 
-    def _try(self, effect, observation):
+    def try_effect(self, effect, observation):
         if isinstance(effect, fx.DeleteRetiredNode) and (fault := self.faults_of(effect.through).get(REMOVE_ROW)):
             answer = UnusableAnswer.error(f"{REMOVE_ROW}/{effect.node_id}", *fault)
             self.refusals.record_answer(effect, RemoveRefused(answer))
         elif isinstance(effect, fx.SignAsMember) and (fault := self.faults_of(effect.through).get(SIGN)):
             self.refusals.record_answer(effect, NotSigned(UnusableAnswer.error(SIGN, *fault)))
         else:
-            super()._try(effect, observation)
+            super().try_effect(effect, observation)
 
     def run_for(self, seconds, step=5):
         until = self.now + timedelta(seconds=seconds)

@@ -40,9 +40,10 @@ from ccf_operator.domain.observation import (
 from ccf_operator.domain.refused_secrets import refused_for_ccf
 from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.domain.spec_digests import spec_of_node
-from ccf_operator.kube.errors import Forbidden
+from ccf_operator.kube.errors import Forbidden, KubeError
 from ccf_operator.model import labels, names
 from ccf_operator.model.allowed_secrets import ALL_SECRETS
+from model.admission import Admission
 from model.ccf_model import (
     OPEN,
     OPENING,
@@ -139,6 +140,7 @@ class History:
         self.refused: frozenset[type[fx.Effect]] = frozenset()
         """Kinds of effects that the API server refuses."""
         self.refusals = RefusedEffects(self._seconds)
+        self.admission = Admission()
         self.allowed_secrets = ALL_SECRETS
         self.least_trusted = 0
         """The number of trusted nodes that the PodDisruptionBudget requires."""
@@ -193,6 +195,7 @@ class History:
             decisions=tuple(self.decisions),
             published=frozenset(self.published),
             refusals=self.refusals.standing,
+            are_writes_slow=self.admission.are_writes_slow(self.now),
             answers={
                 pod.name: self._answers(pod, pod.process)
                 for pod in running
@@ -284,6 +287,7 @@ class History:
         The operator crashes after `stop_after` effects. With `lost_update`, its status write has a conflict. `between`
         runs during the observation.
         """
+        self.admission.apply_changes(self.asked)
         observation = self.observe(between)
         plan = decide(observation)
         assert_status_is_actionable(plan.status)
@@ -300,7 +304,8 @@ class History:
             self.decided |= {effect for effect in plan.effects if isinstance(effect, fx.PublishEvent)}
             left_behind = [(effect, self.status) for effect in self._do(plan, observation, stop_after)]
             is_refused = any(isinstance(one.effect, fx.SetServiceLabel) for one in self.refusals.standing)
-            if not (left_behind or is_refused or self.deleting or self.status.outdated is not None):
+            is_unfinished = left_behind or is_refused or self.admission.is_delaying
+            if not (is_unfinished or self.deleting or self.status.outdated is not None):
                 member_endpoint.check_up_to_date(self)
             if self.delays_pending_effects:
                 self.apply_delayed_effects()
@@ -316,10 +321,14 @@ class History:
             stop_after = traces[self.crashes_after] if self.crashes_after < len(traces) else len(plan.effects)
             left = self.crashes_after - len(traces)
             self.crashes_after = left if left >= 0 else None
-        for effect in plan.effects[:stop_after]:
-            self._try(effect, observation)
+        if self.admission.is_delaying:
+            self.admission.submit(self, plan.effects[:stop_after], observation)
+        else:
+            for effect in plan.effects[:stop_after]:
+                self.try_effect(effect, observation)
         if stop_after is None:
             return []
+        self.admission.abandon_writes()
         self.refusals = RefusedEffects(self._seconds)  # A restarted operator has no record of earlier refusals.
         return list(plan.effects[stop_after:])
 
@@ -329,7 +338,7 @@ class History:
             return self.cluster.identity != _identity_of(self.status)
         return not isinstance(effect, fx.ApplyServices | _APPLIED)
 
-    def _try(self, effect: fx.Effect, observation: Observation) -> None:
+    def try_effect(self, effect: fx.Effect, observation: Observation) -> None:
         """Apply an effect, unless it is in backoff or the API server refuses it."""
         if not self.refusals.is_due(effect, dependencies(effect, observation)):
             return
@@ -340,12 +349,17 @@ class History:
             planned = spec_of_node(observation.spec, observation.inputs, record, self.status.current_revision)
             assert planned is not None, f"{effect.node} cannot be made any more"
             is_refused |= bool(refused_for_ccf(observation, planned))
-        if is_refused:
-            no = refusal(effect, Forbidden("a policy says no", status=403), observation, passing=False)
-            self.refusals.refuse(no, dependencies(effect, observation), urgent=self.status.attempt is not None)
-        else:
+        error = Forbidden("a policy says no", status=403) if is_refused else self.admission.error_for(self, effect)
+        if error is None:
             self.carry_out(effect, self.status)
+        self.record_result(effect, error, observation)
+
+    def record_result(self, effect: fx.Effect, error: KubeError | None, observation: Observation) -> None:
+        if error is None:
             self.refusals.done(effect)
+        else:
+            no = refusal(effect, error, observation, passing=False)
+            self.refusals.refuse(no, dependencies(effect, observation), urgent=self.status.attempt is not None)
 
     def apply_delayed_effects(self) -> None:
         """Apply the pending effects of a crashed operator, where Kubernetes accepts them."""
@@ -401,6 +415,8 @@ class History:
                 is_new = node not in self.cluster.pods
                 self.cluster.create_node(node, status, self.now, image, is_late=status is not self.status)
                 pod = self.cluster.pods.get(node) if is_new else None
+                if pod:
+                    self.admission.record_creation(pod.uid)
                 if pod and (planned := spec_of_node(self.spec, INPUTS, pod.record, status.current_revision)):
                     pod.runtime_class = planned.pods.runtime_class_name
                     pod.sidecars = {sidecar.name: ContainerView() for sidecar in planned.pods.sidecars}
@@ -450,6 +466,7 @@ class History:
 
     def pass_time(self, seconds: float) -> None:
         self.now += timedelta(seconds=seconds)
+        self.admission.land_writes(self)
         had_claims = bool(self.cluster.claims)
         self.cluster.tick(self.now)
         if had_claims:
@@ -463,7 +480,7 @@ class History:
         for _ in range(passes):
             self.reconcile()
             after = (self.status, self.cluster.outline())
-            if after == before:
+            if after == before and not self.admission.writes:
                 return
             before = after
 
@@ -777,6 +794,7 @@ class History:
         """Repair every temporary fault."""
         self.cut_off_since = None
         self.refused = frozenset()
+        self.admission.repair()
         self.allowed_secrets = ALL_SECRETS
         if any(pattern_problems(self.spec.extra_interfaces)):
             self.spec = self.spec.model_copy(update={"extra_interfaces": []})

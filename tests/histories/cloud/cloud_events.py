@@ -7,6 +7,7 @@ from datetime import timedelta
 from ccf_operator.api.reasons import Reason
 from histories.service.events import Event, apply_events
 from histories.service.power_events import UNSYNCED
+from model.admission import Policy
 from model.cloud import try_to_drain
 from model.kubernetes_model import Violation
 from model.steps.running_service import run_for
@@ -195,6 +196,21 @@ def _sell_out_zone(history, pick, how):
     autoscaler.sold_out = {autoscaler.zones[pick % len(autoscaler.zones)]}
 
 
+def admission_change(pick, how):
+    """Return new settings for the cluster's webhooks. One can be silent while another applies a policy."""
+    return {
+        "delay": (0, 10, 10, 30)[how % 4],
+        "policy": (None, None, *Policy)[pick % 6],
+        "delays_other_writes": how >= 4,
+        "cancels_too_late": pick % 4 == 3,
+    }
+
+
+def _change_admission(history, pick, how):
+    """The webhooks change within the next reconciles, so also in the middle of another event."""
+    history.admission.changes.append((history.asked + pick // 6, admission_change(pick, how)))
+
+
 def repair(history, **options):
     """Repair all faults, and provide the spare host that a rollout needs."""
     while len(history.cluster.hosts()) <= history.spec.nodes:
@@ -233,6 +249,7 @@ _HANDLERS = {
     **ON_DEMAND,
     "late primary after power cut": _outlive_power_cut,
     "approved loss": _approve_loss,
+    "admission": _change_admission,
     "repair": lambda history, pick, how: repair(history, rounds=8, decides=True),
 }
 

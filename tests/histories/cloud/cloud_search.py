@@ -14,10 +14,18 @@ from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.spec import Retention
 from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
 from ccf_operator.domain.volumes.scrub_reasons import MIN_INTERVAL
-from histories.cloud.cloud_events import CLOUD, ON_DEMAND, apply_cloud_events, change_pod_settings, repair
+from histories.cloud.cloud_events import (
+    CLOUD,
+    ON_DEMAND,
+    admission_change,
+    apply_cloud_events,
+    change_pod_settings,
+    repair,
+)
 from histories.seeded_search import search_seeds, shrink
 from histories.service.events import EVENT_HANDLERS, HARMLESS, Event
 from histories.service.power_events import DISASTERS
+from model.admission import Policy
 from model.autoscaler import Autoscaler, check_spread_or_alert
 from model.cloud import (
     CloudKubernetes,
@@ -26,6 +34,8 @@ from model.cloud import (
     time_until_winner,
     with_leftover_volumes,
 )
+from model.kubernetes_model import Violation
+from model.steps.admission import is_ready, reopen_through_members_address, run_until
 from model.steps.running_service import run_for
 from model.steps.scenarios import assert_healthy_without_loss, reconcile_until
 
@@ -164,6 +174,35 @@ def _settle_with_autoscaler(history):
     assert history.is_healthy() or is_blocked, history.status.message
 
 
+def serves_clients_despite_admission(history, sequence):
+    """A webhook is silent or mirrors images, and changes at any moment of a recovery. Only the members act."""
+    *changes, disaster = sequence
+    history.watch()
+    history.cluster.add_host("b")
+    for event in changes:
+        values = admission_change(event.pick, event.how)
+        values["policy"] = Policy.MIRRORS if event.pick % 3 else None
+        history.admission.changes.append((history.asked + event.pick * event.how // 4, values))
+    apply_cloud_events(history, [disaster])
+    try:
+        reopen_through_members_address(history, seconds=1800)
+        run_until(history, lambda: is_ready(history), seconds=1800)
+    except AssertionError as error:
+        # If the policy disappears and returns, a replacement can be refused too. The status must then name the repair.
+        refused = history.status.refused_labels
+        if (
+            isinstance(error, Violation)
+            or len(changes) < 2
+            or refused is None
+            or "CREATE" not in history.status.next_step
+        ):
+            raise
+        history.counts["replacement refused too"] += 1
+        repair(history)
+        assert history.is_healthy(), history.status.message
+    history.check_nothing_is_lost()
+
+
 KINDS = {
     recovers_unattended: lambda random: [
         *_random_events(random, random.randrange(5), _MAINTENANCE, _AGEING),
@@ -179,6 +218,10 @@ KINDS = {
         ON_DEMAND,
         ("replace nodes", "new image", "kill", "day", "reclaim host"),
     ),
+    serves_clients_despite_admission: lambda random: [
+        *_random_events(random, random.randrange(1, 4), ["admission"]),
+        *_random_events(random, 1, ("crash", "reboot")),
+    ],
 }
 
 
@@ -188,7 +231,7 @@ class Script:
     events: list[Event]
 
 
-def script_of(check, seed):
+def script_of(check, seed, *, with_admission=True):
     random = Random(f"{check.__name__} {seed}")
     leftovers = random.choice((0, 2, 7))
     setup = Setup(
@@ -198,7 +241,10 @@ def script_of(check, seed):
         trusts_disks=not leftovers and random.random() < 0.7,
         retention=random.choice(list(Retention)).value,
     )
-    return Script(setup, KINDS[check](random))
+    events = KINDS[check](random)
+    if with_admission and check in (recovers_when_repaired, loses_only_what_was_approved):
+        events = _scatter(random, _random_events(random, random.randrange(4), ["admission"]), events)
+    return Script(setup, events)
 
 
 def play(check, script):

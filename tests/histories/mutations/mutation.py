@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import sys
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -67,6 +68,7 @@ class Mutation:
         test = self.caught_by.function
         available = {"tmp_path": tmp_path, "wording": ANY}  # a change of wording alone must not catch a mutation
         fixtures = {name: value for name, value in available.items() if name in signature(test).parameters}
-        done = test(**fixtures, **self.caught_by.parameters)
+        # A test can run its own event loop, which is not possible in the thread of this one.
+        done = await asyncio.to_thread(test, **fixtures, **self.caught_by.parameters)
         if iscoroutine(done):
             await done

@@ -15,7 +15,7 @@ from typing import get_args
 import pytest
 
 from ccf_operator.domain import effects
-from histories.mutations import cloud, components, decisions, fixed_scenarios, hangs, service, sites
+from histories.mutations import admission, cloud, components, decisions, fixed_scenarios, hangs, service, sites
 from histories.mutations.mutation import PACKAGE, Mutation, UnitTest
 from model.checks.invariants import rules_checked
 from model.steps import scenarios
@@ -25,7 +25,7 @@ RULES = {int(number) for number in re.findall(r"^(\d+)\. ", RULES_PAGE.read_text
 NOT_RAISED = pytest.fail.Exception
 """The failure of a test whose expected exception is not raised."""
 
-FAMILIES = (fixed_scenarios, service, sites, hangs, cloud, decisions, components)
+FAMILIES = (fixed_scenarios, service, sites, hangs, cloud, admission, decisions, components)
 MUTATIONS = [mutation for family in FAMILIES for mutation in family.MUTATIONS]
 
 
@@ -50,9 +50,9 @@ def test_every_decision_rule_has_an_invariant_or_a_listed_exception() -> None:
     The Kubernetes model checks rule 3 when a candidate starts. Rules 19 to 21 do not apply to decisions. Rule 23 needs
     failing nodes, and rules 24 to 27 need long ledgers. Rules 28, 29 and 32 have their own histories, with faulty
     endpoints, zones and foreign nodes. Rules 33 to 36, 41 and 42 need an archive, and rule 37 needs a drill. The
-    histories with hangs check rules 38 to 40 and 43.
+    histories with hangs check rules 38 to 40 and 43, and those with admission webhooks check rules 44 and 45.
     """
-    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, *range(32, 44)} == RULES
+    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, *range(32, 46)} == RULES
 
 
 def test_no_effect_deletes_a_volume() -> None:

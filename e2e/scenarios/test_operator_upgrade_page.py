@@ -30,6 +30,7 @@ UPGRADE_PAGES = {
     "3a9ebfb9": "operate/upgrade-the-operator.md",
     "d4580347": "operate/upgrade-the-operator.md",
     "d41ba519": "operate/upgrade-the-operator.md",
+    "5a2af9da": "operate/upgrade-the-operator.md",
 }
 """The older releases, and the page on which each documents the upgrade of the operator."""
 

@@ -9,7 +9,7 @@ import pytest
 
 from support.docs.pages import ROOT
 
-LATEST_RELEASE = "5a2af9da"
+LATEST_RELEASE = "349473bb"
 
 
 def unpack(release: str, directory: Path, *paths: str) -> Path:

@@ -77,6 +77,19 @@ def test_an_annotation_loses_no_value(release) -> None:
         assert list(lost(json.loads(text), json.loads(write_annotation(read_annotation(text))))) == []
 
 
+@pytest.mark.parametrize("release", releases_with("sightings.json"))
+@pytest.mark.parametrize(("state", "has_ended"), [("running", False), ("stopped", True)])
+def test_an_annotation_keeps_its_sightings_and_the_uid_of_its_pvc(release, state, has_ended) -> None:
+    stored = read(release, "sightings.json")
+    assert stored[state]
+    for text in stored[state]:
+        annotation = read_annotation(text)
+        assert list(lost(json.loads(text), json.loads(write_annotation(annotation)))) == []
+        ended = {name: sighting.ended for name, sighting in annotation.sightings.items()}
+        assert ended == dict.fromkeys(stored["nodes"], has_ended)
+        assert annotation.claim_uid == json.loads(text)["claimUid"]
+
+
 @pytest.mark.parametrize("release", releases_with("archive-annotations.json"))
 def test_an_archive_annotation_loses_no_value(release) -> None:
     texts = [text for site in read(release, "archive-annotations.json").values() for text in site]

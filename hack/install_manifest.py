@@ -25,7 +25,7 @@ _IMAGE = re.compile(r"[a-z0-9][\w.:/-]*(:\w[\w.-]*|@sha256:[0-9a-f]{64})", re.AS
 _HEADER = """\
 # This file installs the CCF operator in the namespace ccf-operator, with the default values of its Helm chart:
 #   kubectl apply --server-side -f install.yaml
-# To enforce spec.deletionProtection, also apply deletion-protection.yaml.
+# To enforce spec.deletionProtection and install the patch guard, also apply deletion-protection.yaml.
 # To use another image, replace both occurrences in the Deployment: `image` and CCF_OPERATOR_IMAGE.
 # WARNING: `kubectl delete -f install.yaml` deletes the CRDs, and therefore every CCFNetwork.
 """
@@ -37,7 +37,11 @@ def build(image: str) -> str:
         raise ValueError(f"{image!r} is not an image reference with a tag or a digest.")
     namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}}
     crds = [yaml.load(file.read_text(), yaml.CSafeLoader) for file in sorted((ROOT / "crds").glob("*.yaml"))]
-    operator = filterfalse(_is_policy, yaml.safe_load_all(RENDERED.read_text().replace(_PLACEHOLDER, image)))
+    operator = list(filterfalse(_is_policy, yaml.safe_load_all(RENDERED.read_text().replace(_PLACEHOLDER, image))))
+    # The patch guard is in a separate, optional file, so this operator must not rely on it.
+    [deployment] = (one for one in operator if one["kind"] == "Deployment")
+    [container] = deployment["spec"]["template"]["spec"]["containers"]
+    container["env"] = [one for one in container["env"] if one["name"] != "CCF_OPERATOR_PATCH_GUARD"]
     return _HEADER + yaml.safe_dump_all([namespace, *crds, *operator], sort_keys=False, explicit_start=True)
 
 

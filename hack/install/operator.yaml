@@ -292,6 +292,8 @@ spec:
           value: app.kubernetes.io/name=ccf-operator,app.kubernetes.io/instance=ccf-operator
         - name: CCF_OPERATOR_ALLOWED_SECRETS
           value: '*/*'
+        - name: CCF_OPERATOR_PATCH_GUARD
+          value: 'true'
         - name: CCF_OPERATOR_CLUSTER_DOMAIN
           value: cluster.local
         - name: CCF_OPERATOR_LOG_LEVEL
@@ -467,6 +469,69 @@ spec:
       To allow it, run: kubectl annotate crd ccfnetworks.ccf.dev ccf.dev/allow-deletion=true'
 ---
 apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: ccf-operator-ccf-operator-patch-guard
+  labels:
+    app.kubernetes.io/name: ccf-operator
+    app.kubernetes.io/instance: ccf-operator
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
+spec:
+  failurePolicy: Ignore
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - ''
+      apiVersions:
+      - '*'
+      resources:
+      - pods
+      operations:
+      - UPDATE
+      scope: '*'
+  matchConditions:
+  - name: operator
+    expression: request.userInfo.username == 'system:serviceaccount:ccf-operator:ccf-operator'
+  variables:
+  - name: isHelper
+    expression: oldObject.metadata.?labels[?'ccf.dev/role'].orValue('') in ['backfill',
+      'comparer', 'copier', 'explorer', 'probe', 'restorer', 'scanner', 'scrubber',
+      'sender', 'verifier']
+  - name: isStopping
+    expression: has(oldObject.metadata.deletionTimestamp) || oldObject.?status.?containerStatuses.orValue([]).exists(c,
+      c.name == 'ccf' && c.?state.?terminated.hasValue())
+  - name: isGuarded
+    expression: oldObject.spec.containers.exists(c, c.name == 'ccf') && !variables.isHelper
+      && !variables.isStopping && size(oldObject.spec.?schedulingGates.orValue([]))
+      == 0
+  - name: before
+    expression: oldObject.spec.?initContainers.orValue([]) + oldObject.spec.containers
+  - name: after
+    expression: object.spec.?initContainers.orValue([]) + object.spec.containers
+  - name: imageChanges
+    expression: variables.before.filter(old, variables.after.exists(c, c.name == old.name
+      && c.image != old.image)).map(old, 'the image of container ' + old.name + '
+      from ' + old.image + ' to ' + variables.after.filter(c, c.name == old.name)[0].image)
+  - name: deadlineChanges
+    expression: 'object.spec.?activeDeadlineSeconds.orValue(0) == oldObject.spec.?activeDeadlineSeconds.orValue(0)
+      ? [] : [''activeDeadlineSeconds to '' + string(object.spec.?activeDeadlineSeconds.orValue(0))]'
+  validations:
+  - expression: '!variables.isGuarded || size(variables.imageChanges) + size(variables.deadlineChanges)
+      == 0'
+    reason: Forbidden
+    messageExpression: '''The update would stop a running CCF node, because it changes
+      '' + (variables.imageChanges + variables.deadlineChanges).join('', and '') +
+      ''. Limit the mutating webhook or policy that makes this change to CREATE requests.'''
+    message: The update would stop a running CCF node, because it changes an image
+      or activeDeadlineSeconds. Limit the mutating webhook or policy that makes this
+      change to CREATE requests.
+---
+apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: ccf-operator-ccf-operator-protect-networks
@@ -508,5 +573,20 @@ metadata:
     app.kubernetes.io/instance: ccf-operator
 spec:
   policyName: ccf-operator-ccf-operator-protect-crd
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: ccf-operator-ccf-operator-patch-guard
+  labels:
+    app.kubernetes.io/name: ccf-operator
+    app.kubernetes.io/instance: ccf-operator
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
+spec:
+  policyName: ccf-operator-ccf-operator-patch-guard
   validationActions:
   - Deny

@@ -168,7 +168,7 @@ def test_the_chart_installs_upgrades_and_leaves_the_crd_behind(
     kept = control_plane.kubectl(
         "delete", "validatingadmissionpolicy,validatingadmissionpolicybinding", "--all", "-oname"
     )
-    assert [name.rpartition("-")[2] for name in kept.stdout.split()] == ["namespaces", "networks"] * 2
+    assert [name.rpartition("-")[2] for name in kept.stdout.split()] == ["guard", "namespaces", "networks"] * 2
     assert control_plane.kubectl("get", "crd", "ccfnetworks.ccf.dev").returncode == 0
     assert control_plane.kubectl("get", "--namespace", namespace, "deployment/ccf-operator").returncode != 0
 

@@ -19,16 +19,18 @@ def parse(text: str) -> list[dict]:
     return [one for one in yaml.load_all(text, yaml.CSafeLoader) if one]
 
 
-def test_crds_and_the_policies_for_networks_are_never_pruned(helm) -> None:
+def test_crds_and_the_policies_for_networks_and_nodes_are_never_pruned(helm) -> None:
     without_helm = install_manifest.build("example.test/operator:1") + install_manifest.deletion_policies()
     for text in (helm("template", str(CHART), "--set=deletionProtection.crd=true"), without_helm):
         kept = [
             one["metadata"]["annotations"]
             for one in parse(text)
-            if one["metadata"]["name"].endswith((".ccf.dev", "-protect-networks", "-protect-namespaces"))
+            if one["metadata"]["name"].endswith(
+                (".ccf.dev", "-protect-networks", "-protect-namespaces", "-patch-guard")
+            )
         ]
-        assert [one["argocd.argoproj.io/sync-options"] for one in kept] == ["Prune=false,Delete=false"] * 9
-        assert [one["kustomize.toolkit.fluxcd.io/prune"] for one in kept] == ["disabled"] * 9
+        assert [one["argocd.argoproj.io/sync-options"] for one in kept] == ["Prune=false,Delete=false"] * 11
+        assert [one["kustomize.toolkit.fluxcd.io/prune"] for one in kept] == ["disabled"] * 11
 
 
 def dropped(wanted, live, path: str = "") -> set[str]:
@@ -41,7 +43,8 @@ def dropped(wanted, live, path: str = "") -> set[str]:
 
 def test_api_server_drops_no_field_of_the_crds_or_the_policies(helm, control_plane) -> None:
     """Argo CD would report such a field as drift forever."""
-    text = helm("template", str(CHART), "-s", "templates/crd.yaml", "-s", "templates/deletion-protection.yaml")
+    files = ("crd", "deletion-protection", "patch-guard")
+    text = helm("template", str(CHART), *(f"--show-only=templates/{name}.yaml" for name in files))
     apply = ("apply", "--server-side", "--force-conflicts", "--dry-run=server", "-f-", "-ojson")
     live = json.loads(control_plane.kubectl(*apply, stdin=text).stdout)["items"]
     assert not dropped(parse(text), live)
@@ -78,6 +81,28 @@ def test_commit_in_the_chart_version_changes_no_pod(helm, tmp_path, chart, value
 def test_policies_are_rendered_only_where_they_can_be_installed(helm, flag: str, installed: bool) -> None:
     objects = parse(helm("template", str(CHART), "--set=crd.install=false", flag))
     assert any(one["kind"] == POLICY for one in objects) is installed
+    assert has_patch_guard(objects) is installed
+    assert relies_on_patch_guard(objects) == [installed]
+
+
+def has_patch_guard(objects: list[dict]) -> bool:
+    kinds = {one["kind"] for one in objects if one["metadata"]["name"].endswith("-patch-guard")}
+    return kinds == {POLICY, f"{POLICY}Binding"}
+
+
+def relies_on_patch_guard(objects: list[dict]) -> list[bool]:
+    """Return whether each Deployment's operator skips its own dry runs."""
+    pods = (one["spec"]["template"]["spec"] for one in objects if one["kind"] == "Deployment")
+    return [{"name": "CCF_OPERATOR_PATCH_GUARD", "value": "true"} in pod["containers"][0]["env"] for pod in pods]
+
+
+def test_every_shard_relies_on_the_patch_guard(helm) -> None:
+    assert relies_on_patch_guard(parse(helm("template", str(CHART), "--set=crd.install=false,shards=2"))) == [True] * 2
+
+
+def test_operator_without_helm_does_not_rely_on_the_optional_patch_guard() -> None:
+    assert relies_on_patch_guard(parse(install_manifest.build("example.test/operator:1"))) == [False]
+    assert has_patch_guard(parse(install_manifest.deletion_policies()))
 
 
 def test_default_installations_work_as_released(helm) -> None:

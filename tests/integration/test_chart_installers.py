@@ -18,19 +18,27 @@ POLICIES = "validatingadmissionpolicies,validatingadmissionpolicybindings"
 OPT_IN = "deletionProtection.policies=Always"
 VERSION_0_2 = "3a9ebfb9"
 VERSION_0_3 = "d4580347"
+VERSION_0_6 = "349473bb"
 INSTALLER = "--kube-as-user=installer"
 READER = "--kube-as-user=reader"
+MANAGER = "--kube-as-user=manager"
+EDITOR = "--kube-as-user=editor"
+NEVER = "--set=deletionProtection.policies=Never"
 
 
 @pytest.fixture(scope="module")
 def cluster(binaries: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    """A cluster with two installers who may not manage policies. Only `reader` may read them."""
+    """A cluster with four installers. `reader` may read policies, `editor` may change them, and `manager` may add them."""
     with running(binaries, tmp_path_factory.mktemp("installers"), "unused") as started:
         if "ValidatingAdmissionPolicy" not in started.kubectl("api-resources").stdout:
             pytest.skip("This Kubernetes version has no admission policies.")
         install = {"apiGroups": GROUPS, "resources": ["*"], "verbs": ["*"]}
         read = {"apiGroups": ["*"], "resources": ["*"], "verbs": ["get"]}
-        for user, rules in {"installer": [install], "reader": [install, read]}.items():
+        manage = {"apiGroups": ["admissionregistration.k8s.io"], "resources": POLICIES.split(","), "verbs": ["*"]}
+        edit = manage | {"verbs": ["update", "patch"]}
+        extra = {"installer": [], "reader": [read], "editor": [read, edit], "manager": [read, manage]}
+        for user, more in extra.items():
+            rules = [install, *more]
             role = {"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole", "metadata": {"name": user}}
             started.kubectl("create", "-f-", stdin=json.dumps(role | {"rules": rules})).check_returncode()
             started.kubectl("create", "clusterrolebinding", user, f"--clusterrole={user}", f"--user={user}")
@@ -55,6 +63,15 @@ class Release:
 
     def manages_policies(self) -> bool:
         return "kind: ValidatingAdmissionPolicy" in self.helm("get", "manifest", *self.target)
+
+    def has_patch_guard(self) -> bool:
+        name = f"default-{self.directory.name}-ccf-operator-patch-guard"
+        return self.cluster.kubectl("get", POLICIES, name).returncode == 0
+
+    def relies_on_patch_guard(self) -> bool:
+        deployment = self.cluster.kubectl("get", "deployment", f"{self.directory.name}-ccf-operator", "-ojson")
+        deployment.check_returncode()
+        return "CCF_OPERATOR_PATCH_GUARD" in deployment.stdout
 
 
 @pytest.fixture
@@ -92,12 +109,35 @@ def test_administrator_opts_in_once(release: Release, value: str) -> None:
     assert release.manages_policies()
 
 
-def test_policies_remain_when_an_installer_takes_over_from_an_administrator(release: Release) -> None:
+@pytest.mark.parametrize("user", [INSTALLER, READER])
+def test_policies_remain_when_an_installer_takes_over_from_an_administrator(release: Release, user: str) -> None:
     release.deploy()
     before = release.cluster.kubectl("get", POLICIES, "-oname").stdout
-    release.deploy(INSTALLER, "--set=deletionProtection.policies=Never")
-    release.deploy(INSTALLER)
+    release.deploy(user, NEVER)
+    release.deploy(user)
     assert release.cluster.kubectl("get", POLICIES, "-oname").stdout == before
+
+
+def test_release_with_policies_gets_the_patch_guard_and_leaves_it_on_uninstall(release: Release) -> None:
+    release.deploy(commit=VERSION_0_6)
+    release.deploy(MANAGER, "--reuse-values")
+    assert (release.has_patch_guard(), release.relies_on_patch_guard()) == (True, True)
+    release.helm("uninstall", *release.target, READER, "--no-hooks")
+    assert release.has_patch_guard()
+
+
+def test_release_without_policies_is_upgraded_without_the_patch_guard(release: Release) -> None:
+    release.deploy(INSTALLER, NEVER, commit=VERSION_0_6)
+    assert OPT_IN in release.deploy(INSTALLER)
+    assert (release.has_patch_guard(), release.relies_on_patch_guard()) == (False, False)
+
+
+def test_installer_who_may_not_create_policies_upgrades_with_never(release: Release) -> None:
+    release.deploy(commit=VERSION_0_6)
+    with pytest.raises(AssertionError, match='patch-guard" is forbidden'):
+        release.deploy(EDITOR)
+    release.deploy(EDITOR, NEVER)
+    assert (release.has_patch_guard(), release.relies_on_patch_guard()) == (False, False)
 
 
 def test_upgrade_without_a_cluster_renders_the_policies(helm: Helm) -> None:
@@ -106,7 +146,7 @@ def test_upgrade_without_a_cluster_renders_the_policies(helm: Helm) -> None:
 
 def test_installer_upgrades_a_0_3_release_from_before_the_cluster_served_policies(release: Release) -> None:
     """On Kubernetes 1.29, version 0.3.0 created the same objects as with `Never`."""
-    release.deploy(INSTALLER, "--set=deletionProtection.policies=Never", commit=VERSION_0_3)
+    release.deploy(INSTALLER, NEVER, commit=VERSION_0_3)
     role = f"clusterrole/default-{release.directory.name}-ccf-operator-machines"
     backdate = [
         {"op": "replace", "path": "/metadata/managedFields/0/time", "value": "2020-01-01T00:00:00Z"},

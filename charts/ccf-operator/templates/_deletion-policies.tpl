@@ -1,5 +1,6 @@
 {{- /* A template cannot test the installer's permissions, and a forbidden `lookup` fails the release. With `Auto`, an
-       upgrade therefore adds no policies, and looks them up only if the previous revision rendered them. */ -}}
+       upgrade therefore adds no policies, and looks them up only if the previous revision rendered them. A release
+       that has the deletion policies also gets the patch guard, because its installer already manages policies. */ -}}
 {{- define "ccf-operator.installsDeletionPolicies" -}}
 {{- $values := default dict .Values.deletionProtection }}
 {{- $mode := dig "policies" "Auto" $values }}

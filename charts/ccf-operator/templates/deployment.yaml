@@ -94,6 +94,10 @@ spec:
             {{- end }}
             - name: CCF_OPERATOR_ALLOWED_SECRETS
               value: {{ hasKey .Values "allowedSecrets" | ternary .Values.allowedSecrets (list "*/*") | join "," | default "none" | quote }}
+            {{- if include "ccf-operator.installsDeletionPolicies" . }}
+            - name: CCF_OPERATOR_PATCH_GUARD
+              value: "true"
+            {{- end }}
             - name: CCF_OPERATOR_CLUSTER_DOMAIN
               value: {{ .Values.clusterDomain | quote }}
             - name: CCF_OPERATOR_LOG_LEVEL

@@ -28,7 +28,7 @@ NEVER = "--set=deletionProtection.policies=Never"
 
 @pytest.fixture(scope="module")
 def cluster(binaries: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
-    """A cluster with four installers. `reader` may read policies, `editor` may change them, and `manager` may add them."""
+    """A cluster with four installers. `reader` may read policies, `editor` may change them, and `manager` add them."""
     with running(binaries, tmp_path_factory.mktemp("installers"), "unused") as started:
         if "ValidatingAdmissionPolicy" not in started.kubectl("api-resources").stdout:
             pytest.skip("This Kubernetes version has no admission policies.")
@@ -36,7 +36,8 @@ def cluster(binaries: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterato
         read = {"apiGroups": ["*"], "resources": ["*"], "verbs": ["get"]}
         manage = {"apiGroups": ["admissionregistration.k8s.io"], "resources": POLICIES.split(","), "verbs": ["*"]}
         edit = manage | {"verbs": ["update", "patch"]}
-        extra = {"installer": [], "reader": [read], "editor": [read, edit], "manager": [read, manage]}
+        view = read | {"verbs": ["get", "list"]}  # A binding's author must be able to list its parameters.
+        extra = {"installer": [], "reader": [read], "editor": [view, edit], "manager": [view, manage]}
         for user, more in extra.items():
             rules = [install, *more]
             role = {"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole", "metadata": {"name": user}}

@@ -16,7 +16,9 @@ from support.consortium.voting_rules import MAJORITY
 from support.docs.pages import Reading
 
 RESOURCES = {"requests": {"cpu": "1", "memory": "256Mi"}}
-STORED = "pods,pvc,configmaps,resourcequotas,events,ccfnetworks,ccfbackups,ccfbackupschedules"
+STORED = (
+    "pods,pvc,pdb,networkpolicies,services,configmaps,resourcequotas,events,ccfnetworks,ccfbackups,ccfbackupschedules"
+)
 
 
 @pytest.fixture
@@ -37,6 +39,7 @@ def cluster(administrator, namespace):
 
     here, ready = f"/api/v1/namespaces/{namespace}", [{"type": "Ready", "status": "True"}]
     env = [{"name": "CCF_OPERATOR_WATCH_NAMESPACES", "value": namespace}]
+    env += [{"name": "CCF_OPERATOR_POD_LABELS", "value": f"{labels.NAME}=ccf-operator"}]
     create(
         f"{here}/pods",
         "operator",
@@ -74,7 +77,9 @@ def objects(namespace, member, **pods):
 
 def results(done):
     assert done.stdout, done.stderr
-    return {one["id"]: one["result"] for one in json.loads(done.stdout)["findings"]}
+    found = {one["id"]: one["result"] for one in json.loads(done.stdout)["findings"]}
+    found.pop("admission.speed", None)  # It depends on the load of this computer.
+    return found
 
 
 def not_passed(done):
@@ -99,7 +104,7 @@ def test_check_reports_policy_and_quota_failures_without_changing_the_cluster(
     assert shell("kubectl apply -f bank.yaml").returncode == 0
     before = stored()
     new = {"members.shares": "warning", "backup.verified": "skipped", "backup.schedule": "warning"}
-    new["deletion.network"] = "warning"
+    new |= {"deletion.network": "warning", "operator.patch-guard": "warning"}
 
     # The LimitRange refuses the changed nodes, but the operator would fit the helper pods to it.
     changed = objects(namespace, members[0], resources={"requests": {"cpu": "500m"}, "limits": {"cpu": "1500m"}})
@@ -121,6 +126,7 @@ def test_check_reports_policy_and_quota_failures_without_changing_the_cluster(
     # Each pod fits the quota alone. Three nodes do not, because the LimitRange gives each a limit of one CPU.
     [block] = page.section("Check a network")
     done = shell(block.text)
+    assert results(done)["object.network-policy"] == "pass"
     assert not_passed(done) == new | {"quota.recovery": "failure"}, done.stdout
     assert done.returncode == Exit.CHECK_FAILED
     assert stored() == before

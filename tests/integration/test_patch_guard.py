@@ -1,4 +1,4 @@
-"""A real API server enforces the chart's patch guard, and agrees with `model/patch_guard.py`.
+"""A real API server enforces the chart's patch guard, and agrees with `model/patch_guard.py` and the plugin.
 
 KUBERNETES_VERSION=1.30 runs these tests on the oldest version that has admission policies.
 """
@@ -17,7 +17,15 @@ import httpx
 import pytest
 import yaml
 
+from ccf_operator.cli.cluster.kubectl import Kubectl
+from ccf_operator.cli.cluster.operator_pods import OperatorPod
+from ccf_operator.cli.preflight.admission_notes import judge_warnings
+from ccf_operator.cli.preflight.findings import Result
+from ccf_operator.cli.preflight.guard_policy import check_guard
+from ccf_operator.cli.preflight.node_updates import check_node_updates
+from ccf_operator.cli.preflight.reads import Cluster
 from ccf_operator.model import labels, patch_guard
+from ccf_operator.model.names import NetworkRef
 from integration.conftest import CHART, OPERATOR_NAMESPACE, OPERATOR_USER
 from integration.control_plane import running
 from integration.mutating_webhook import mutating_pods, use_mirror
@@ -87,9 +95,10 @@ class Pods:
     client: httpx.Client
     namespace: str
 
-    def create(self, state: State) -> dict:
+    def create(self, state: State, network: str = "other") -> dict:
         metadata = {"generateName": "pod-", "finalizers": ["ccf.dev/evidence"]}
-        metadata["labels"] = {labels.ROLE: state.role} if state.role else {}
+        own = {labels.ROLE: state.role, labels.MANAGED_BY: "ccf-operator", labels.NETWORK: network}
+        metadata["labels"] = own if state.role else {}
         containers = [{"name": "proxy", "image": "proxy:1"}, {"name": state.container, "image": "app:1"}]
         spec = {"initContainers": [{"name": "stage", "image": "operator:1"}], "containers": containers, **state.spec}
         pods = f"/api/v1/namespaces/{self.namespace}/pods"
@@ -99,7 +108,10 @@ class Pods:
         self._patch(f"{path}/status", {"status": {"containerStatuses": statuses}}, "admin").raise_for_status()
         if state.is_deleted:
             self.client.delete(path).raise_for_status()
-        return self.client.get(path).json()
+        return self.read(pod)
+
+    def read(self, pod: dict) -> dict:
+        return self.client.get(f"/api/v1/namespaces/{self.namespace}/pods/{pod['metadata']['name']}").json()
 
     def patch(self, pod: dict, patch: dict, user: str = OPERATOR_USER, *, dry_run: bool = False) -> httpx.Response:
         path = f"/api/v1/namespaces/{self.namespace}/pods/{pod['metadata']['name']}"
@@ -130,7 +142,7 @@ async def pods(cluster):
     )
     with httpx.Client(base_url=cluster.url, verify=trusted, headers=headers, timeout=60, trust_env=False) as client:
         found = Pods(client, f"test-{uuid.uuid4().hex[:10]}")
-        client.post("/api/v1/namespaces", json={"metadata": {"name": found.namespace}}).raise_for_status()
+        cluster.kubectl("create", "namespace", found.namespace).check_returncode()
         await found.until_guard(refuses=True)
         yield found
 
@@ -196,6 +208,51 @@ async def test_guard_that_cannot_be_evaluated_blocks_no_user(cluster, pods) -> N
         pods.patch(pods.create(STATES["node"]), NEW_IMAGE, "admin").raise_for_status()
     finally:
         set_condition(original)
+
+
+@pytest.fixture
+def plugin(cluster, binaries, monkeypatch):
+    """A function that returns the plugin's view of the cluster, for the administrator or for the operator."""
+    monkeypatch.setenv("KUBECTL", str(binaries / "kubectl"))
+    return lambda kubeconfig=cluster.kubeconfig: Cluster(Kubectl(kubeconfig=str(kubeconfig)))
+
+
+@pytest.mark.parametrize(
+    ("mutate", "user", "result", "text"),
+    [
+        pytest.param(MUTATIONS["nothing"], None, Result.PASS, "accepts", id="nothing"),
+        pytest.param(use_mirror, None, Result.FAILURE, "ccf from app:1 to mirror.example/app:1", id="image"),
+        pytest.param(use_mirror, OPERATOR_USER, Result.FAILURE, "patch guard refuses", id="image, as the operator"),
+        pytest.param(MUTATIONS["deadline"], None, Result.FAILURE, "activeDeadlineSeconds to 3600", id="deadline"),
+        pytest.param(lambda spec: spec.update(dnsPolicy="Default"), None, Result.FAILURE, "DNSPolicy", id="immutable"),
+        pytest.param(use_mirror, "unprivileged", Result.SKIPPED, "", id="no permission"),
+    ],
+)
+async def test_check_tries_a_patch_of_each_running_node(cluster, pods, webhook, plugin, mutate, user, result, text):
+    node, *_ = (pods.create(STATES[name], "bank") for name in ("node", "exited", "scanner"))
+    reads, network = plugin(), NetworkRef("bank", pods.namespace, "uid")
+    await reads.items("pods", pods.namespace, labels.selector_of("bank"))
+    if user == "unprivileged":  # The user may list pods, but not patch them.
+        config = json.loads(cluster.kubeconfig.read_text())
+        config["users"][0]["user"]["as"], user = user, None
+        (file := cluster.directory / "unprivileged").write_text(json.dumps(config))
+        reads.kubectl = Kubectl(kubeconfig=str(file))
+    webhook.mutate, webhook.warnings = mutate, ["The label team will be required."]
+
+    [finding] = await check_node_updates(reads, network, user)
+
+    assert (finding.result, text in finding.message) == (result, True), finding.message
+    assert webhook.warnings[0] not in finding.message
+    warned = [one.message.endswith(webhook.warnings[0]) for one in judge_warnings(reads.take_notes())]
+    assert warned == ([] if result is Result.SKIPPED else [True])
+    assert pods.read(node) == node
+
+
+async def test_check_finds_the_guard_of_this_operator_only_if_it_may_read_policies(cluster, plugin) -> None:
+    own, other = (OperatorPod(OPERATOR_NAMESPACE, "a", "b", None, service_account=it) for it in ("ccf-operator", "ccf"))
+    assert (await check_guard(plugin(), own)).result is Result.PASS
+    assert (await check_guard(plugin(), other)).result is Result.WARNING
+    assert (await check_guard(plugin(cluster.operator_kubeconfig), own)).result is Result.SKIPPED
 
 
 @pytest.mark.quick

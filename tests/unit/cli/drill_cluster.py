@@ -45,7 +45,7 @@ class Cluster:
     def names(self, kind):
         return {name for found, name in self.objects if found == kind}
 
-    async def run(self, verb, kind, *words, stdin=None):
+    async def run(self, verb, kind, *words, stdin=None, on_warning=None):
         kind = singular(kind)
         if error := self.errors.get((verb, kind)):
             raise error

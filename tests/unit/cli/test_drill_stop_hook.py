@@ -64,7 +64,7 @@ def stop_with(cluster, bank, monkeypatch):
         cluster.operator = lambda _: READY | {"nodes": [record(name, serving=True) for name in "abc"]}
         statuses = []
 
-        async def run(_kubectl, verb, kind, *words, stdin=None):
+        async def run(_kubectl, verb, kind, *words, stdin=None, on_warning=None):
             twins = [cluster.objects["ccfnetwork", name] for name in cluster.names("ccfnetwork") - {"bank"}]
             if (verb, kind) == ("delete", "pods") and twins and words[0] != "--selector":
                 [twin], deleted = twins, words[:-1]

@@ -97,9 +97,9 @@ def test_helper_pods_are_fitted_and_fall_back_to_the_resources_of_the_nodes():
     ranges = [{"spec": {"limits": [{"type": "Container", "min": {"cpu": "200m"}}]}}]
     found = {one.id: fit(one, spec, ranges) for one in samples(spec, network_ref("a", "b", None), "op:1", [], NOW)}
     copier = found["pod.copier"]
-    requests = [pod["spec"]["containers"][0]["resources"]["requests"] for pod in (copier.manifest, copier.fallback)]
-    assert [one["cpu"] for one in requests] == ["200m", "1"]
-    assert found["pod.joiner"].fallback is None
+    requests = [pod["spec"]["containers"][0]["resources"]["requests"] for pod in copier.forms]
+    assert [one["cpu"] for one in requests] == ["200m", "1"] * 2
+    assert found["pod.joiner"].fallbacks == ()
 
 
 def test_backup_pods_follow_the_destination():
@@ -203,7 +203,7 @@ def test_quota_check_reports_insufficient_headroom(hard, used, state, expected):
         ("services.nodeports", "1", "0", 0, "NodePort", PASS),
     ],
 )
-async def test_missing_services_get_a_dry_run_and_count_against_the_quota(name, hard, used, existing, kind, expected):
+async def test_services_get_a_dry_run_and_missing_ones_need_quota(name, hard, used, existing, kind, expected):
     network = network_ref("bank", "prod", None)
     current = [one.manifest for one in service_samples(spec_with(), network)]
     lists = {"services": current[:existing], "resourcequotas": [quota_of({name: hard}, {name: used})]}
@@ -212,7 +212,7 @@ async def test_missing_services_get_a_dry_run_and_count_against_the_quota(name, 
     findings = await Checklist(cluster, Mock(), NOW)._services(network, spec, NetworkStatus(), None)
     assert results(findings) == [PASS, PASS, PASS, PASS, expected]
     tried = [call.args[0]["metadata"]["name"] for call in cluster.try_create.call_args_list]
-    assert tried == [one["metadata"]["name"] for one in current[existing:]]
+    assert tried == [one["metadata"]["name"] for one in current]
 
 
 @pytest.mark.parametrize(

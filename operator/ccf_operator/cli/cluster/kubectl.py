@@ -8,7 +8,7 @@ import os
 import re
 import shutil
 import sys
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from functools import cached_property
@@ -29,6 +29,7 @@ _MISSING_KIND = re.compile(
     # kubectl still has the kind in its discovery cache.
     r"|\(NotFound\): .*(could not find the requested resource|404 page not found)"
 )
+_WARNING = re.compile(rb"^Warning: (.*)\n?", re.MULTILINE)
 _LISTENING = re.compile(r"127\.0\.0\.1:(\d+)")
 
 
@@ -59,10 +60,19 @@ class Kubectl:
         """Return a copy that uses the given namespace."""
         return Kubectl(self.kubeconfig, self.context, namespace)
 
-    async def run(self, *arguments: str, stdin: str | None = None) -> str:
-        """Run kubectl and return its standard output. Raises KubectlFailed if it exits with an error."""
+    async def run(
+        self, *arguments: str, stdin: str | None = None, on_warning: Callable[[str], None] | None = None
+    ) -> str:
+        """Run kubectl and return its standard output. Raises KubectlFailed if it exits with an error.
+
+        `on_warning` receives each warning of the API server, which the error then omits.
+        """
         process = await self._start(*arguments, stdin=stdin is not None)
         output, stderr = await process.communicate(stdin.encode() if stdin is not None else None)
+        if on_warning is not None:
+            for warning in _WARNING.findall(stderr):
+                on_warning(warning.decode(errors="replace").strip())
+            stderr = _WARNING.sub(b"", stderr)
         if process.returncode != 0:
             raise KubectlFailed(_error_summary(stderr) or f"exit code {process.returncode}")
         return output.decode(errors="replace")
@@ -174,6 +184,11 @@ def _error_summary(stderr: bytes) -> str:
     return "; ".join(line.removeprefix("error: ") for line in lines if not _LOG_LINE.match(line))
 
 
+def is_missing_kind(error: str) -> bool:
+    """Return whether kubectl's error means that the API server does not serve the kind."""
+    return _MISSING_KIND.search(error) is not None
+
+
 def _admission_advice(output: str) -> str | None:
     """Return the fix if admission control rejected a request. RBAC permissions do not help in that case."""
     # These modules import pydantic, which `--help` does not need.
@@ -206,7 +221,7 @@ def _admission_advice(output: str) -> str | None:
 def cluster_failure(error: KubectlFailed) -> Failure:
     """Convert a kubectl error into a Failure that suggests a fix."""
     output = str(error)
-    if _MISSING_KIND.search(output):
+    if is_missing_kind(output):
         fix = "The operator's CRDs are missing. Install its Helm chart, or select another cluster with --context."
     elif (advice := _admission_advice(output)) is not None:
         fix = advice

@@ -44,6 +44,9 @@ class OperatorPod:
     """Its shard as `INDEX/COUNT`, or empty if it manages all networks."""
     service_account: str = "default"
     spec: Object = field(default_factory=dict, compare=False, repr=False)
+    relies_on_patch_guard: bool = False
+    policy_labels: tuple[tuple[str, str], ...] = ()
+    """The labels by which a network's NetworkPolicy selects the operator. Empty means that it creates no policy."""
 
     @property
     def user(self) -> str:
@@ -91,6 +94,7 @@ def _parse(pod: Object) -> OperatorPod:
     # A service mesh can put its own container first.
     container = next((one for one in containers if one["name"] == "operator"), containers[0])
     env = {one["name"]: one.get("value", "") for one in container.get("env") or ()}
+    pairs = (pair.strip().partition("=") for pair in env.get("CCF_OPERATOR_POD_LABELS", "").split(","))
     conditions = pod["status"].get("conditions") or ()
     return OperatorPod(
         metadata["namespace"],
@@ -102,4 +106,6 @@ def _parse(pod: Object) -> OperatorPod:
         shard=env.get("CCF_OPERATOR_SHARD", "").strip(),
         service_account=pod["spec"].get("serviceAccountName") or "default",
         spec=pod["spec"],
+        relies_on_patch_guard=env.get("CCF_OPERATOR_PATCH_GUARD", "").lower() == "true",
+        policy_labels=tuple((key, value) for key, _, value in pairs if key),
     )

@@ -51,7 +51,7 @@ AsOperator = Annotated[
     bool,
     typer.Option(
         "--as-operator",
-        help="Impersonate the operator's ServiceAccount in the dry runs of pods and PVCs. This also checks its "
+        help="Impersonate the operator's ServiceAccount in the dry runs of its requests. This also checks its "
         "permissions, and policies that depend on the user.",
     ),
 ]

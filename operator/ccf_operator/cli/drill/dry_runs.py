@@ -22,7 +22,7 @@ async def observed_labels(kubectl: Kubectl, twin: Object, original: str) -> list
     """Return the labels of the original's pods, and of a node's pod of the twin if the API server admits one."""
     pods = await kubectl.list("pods", labels.selector_of(original))
     sample = _sample(twin, "pod.joiner")
-    admitted = await Cluster(kubectl).try_create(sample.fallback or sample.manifest, None)
+    admitted = await Cluster(kubectl).try_create(sample.forms[-1], None)
     if not isinstance(admitted, Refused):
         pods.append(admitted)
     return [pod["metadata"]["labels"] for pod in pods]

@@ -23,6 +23,10 @@ _QUOTA_WARNING_FIXES = {
         ("pod.candidate", "pod.winner", "pod.comparer", "pod.scanner"),
         "Raise the ResourceQuota if quota.recovery fails. A recovery can use the quota of the nodes that it stops.",
     ),
+    **dict.fromkeys(
+        ("object.node-config", "object.security-policy", "storage.restored-pvc"),
+        "Raise the ResourceQuota, so that new nodes can start. The quota checks show whether a recovery fits.",
+    ),
     "service.governance": "Raise the ResourceQuota, so that members and their agents can use --url.",
     "service.primary": "Raise the ResourceQuota, so that clients can connect directly to the primary.",
 }
@@ -33,13 +37,17 @@ _MISSING = re.compile(
     r'|(?P<priorityclass>no PriorityClass with name \S+ was found)|(?P<runtimeclass>RuntimeClass "[^"]+" not found)'
 )
 
+_TIMEOUT = re.compile(r"\(Timeout\)|request did not complete within")
+
 _FIXES: dict[ObstacleReason | None, str] = {
     ObstacleReason.QUOTA_EXCEEDED: "Raise the ResourceQuota, or set requests and limits that fit it: "
     "spec.pods.resources for a node, or spec.pods.helperResources for a helper pod.",
     ObstacleReason.POD_SECURITY: "The pods meet the Pod Security level restricted. Check spec.pods and any webhook "
     "that changes pods.",
-    ObstacleReason.ADMISSION_DENIED: "Change the spec to satisfy the webhook, or ask its owner for an exception.",
-    ObstacleReason.POLICY_DENIED: "Change the spec to satisfy the policy, or ask its owner for an exception.",
+    ObstacleReason.ADMISSION_DENIED: "Change the spec to satisfy the webhook, or ask its owner for an exception. "
+    "To add a required label or annotation, use spec.objectMetadata.",
+    ObstacleReason.POLICY_DENIED: "Change the spec to satisfy the policy, or ask its owner for an exception. "
+    "To add a required label or annotation, use spec.objectMetadata.",
     ObstacleReason.WEBHOOK_FAILED: "Repair the webhook. While it fails, it blocks a recovery.",
     ObstacleReason.NAMESPACE_TERMINATING: "Use another namespace, because this one is being deleted.",
     ObstacleReason.LIMIT_RANGE_VIOLATED: "Change the LimitRange, or spec.pods.resources for a node, "
@@ -81,6 +89,9 @@ def judge_dry_run(check: str, what: str, response: Object | Refused, context: Dr
         return Finding(check, Result.FAILURE, refused, fix)
     if "does not support dry run" in error:
         return Finding(check, Result.SKIPPED, refused, "Ask the webhook's owner to support dry runs.")
+    if response.reason is None and _TIMEOUT.search(error):
+        fix = "Find the webhooks that do not respond. Repair them, or lower their timeoutSeconds."
+        return Finding(check, Result.FAILURE, f"The dry run of {what} timed out: {error}", fix)
     if (missing := _MISSING.search(error)) is not None:
         words = re.split(r'[\s"]+', missing.group())
         if any(kind == missing.lastgroup and name in words for kind, name in context.unapplied):

@@ -13,7 +13,6 @@ from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus
 from ccf_operator.api.backup_location import Destination
 from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec, CCFBackupScheduleStatus
 from ccf_operator.api.endpoint_patterns import pattern_problems
-from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.versions.settings import version_problem
@@ -36,26 +35,30 @@ from ccf_operator.cli.preflight import (
     storage,
 )
 from ccf_operator.cli.preflight.admission import DryRunContext, judge_dry_run
+from ccf_operator.cli.preflight.admission_notes import judge_speed, judge_warnings
 from ccf_operator.cli.preflight.archive import judge_archive, judge_standby
 from ccf_operator.cli.preflight.deletion import check_protection
 from ccf_operator.cli.preflight.findings import Finding, Refused, Result
+from ccf_operator.cli.preflight.guard_policy import check_guard
 from ccf_operator.cli.preflight.manifest import Manifest
 from ccf_operator.cli.preflight.members import checked_data
-from ccf_operator.cli.preflight.pod_purposes import describe_pods
+from ccf_operator.cli.preflight.node_updates import check_node_updates
+from ccf_operator.cli.preflight.pod_changes import check_pod_changes
 from ccf_operator.cli.preflight.quota_usage import with_defaults
 from ccf_operator.cli.preflight.reachability import judge_mesh, judge_service
 from ccf_operator.cli.preflight.reads import Cluster
 from ccf_operator.cli.preflight.references import check_references
 from ccf_operator.cli.preflight.sample_objects import (
-    Sample,
     archive_samples,
+    backup_samples,
     fit,
     network_ref,
     samples,
     service_samples,
+    supporting_samples,
 )
+from ccf_operator.cli.preflight.sample_trials import check_object, judge_existing_service, try_forms
 from ccf_operator.domain.default_durability import is_periodic_by_default
-from ccf_operator.domain.helper_pods.refusals import MAY_CONCERN_RESOURCES, MAY_CONCERN_SIDECAR
 from ccf_operator.domain.image_versions import version_of_image
 from ccf_operator.domain.observation import PolicyInputs
 from ccf_operator.domain.security_policy import resolve_policy
@@ -118,6 +121,7 @@ class Checklist:
             findings = [
                 *installation.judge_crds(schemas, operators),
                 installation.judge_operator(pods, space),
+                await check_guard(self.cluster, operator),
                 *general,
             ]
             if not isinstance(operators, Refused):
@@ -174,6 +178,10 @@ class Checklist:
             found.append(Finding("operator.identity", Result.SKIPPED, message, f"Resolve {installation.RUNNING}."))
         return found
 
+    def _user(self, operator: OperatorPod | None) -> str | None:
+        """Return the user whom the dry runs impersonate, if any."""
+        return operator.user if self.as_operator and operator is not None else None
+
     async def _apply(self, check: str, raw: Object) -> tuple[Finding, Object | Refused]:
         response = await self.cluster.try_apply(raw)
         context = DryRunContext(unapplied=self.manifest.names)
@@ -219,13 +227,19 @@ class Checklist:
             if status.service.certificate is not None and not spec.confidential.allow_virtual:
                 findings.append(await self._processors(network))
         dry_runs, rendered, admitted = await self._dry_runs(network, spec, destinations, operator, policy, archive)
+        findings += dry_runs
+        findings += await self._other_objects(network, spec, backups, operator, policy, archive)
+        findings += await self._quota(network, spec, status, rendered, admitted)
+        findings += await self._services(network, spec, status, operator)
+        if stored is not None:
+            findings += await check_node_updates(self.cluster, network, self._user(operator))
+        notes = self.cluster.take_notes()
         classes = await self.cluster.items("storageclasses", "")
         machines = await self.cluster.items("nodes", "")
         return [
             *findings,
-            *dry_runs,
-            *await self._quota(network, spec, status, rendered, admitted),
-            *await self._services(network, spec, status, operator),
+            *judge_warnings(notes),
+            *judge_speed(notes),
             *judge_mesh(admitted.get("pod.joiner")),
             *placement.judge_placement(spec, (rendered | admitted)["pod.joiner"], status, machines),
             *architecture.judge_nodes((rendered | admitted)["pod.joiner"], status, machines),
@@ -255,34 +269,45 @@ class Checklist:
         """Return the findings, and by ID the rendered objects and those that admission returned."""
         # A registry allow-list would refuse a made-up name, but it has to accept the network's own image.
         image = self.operator_image or (operator.image if operator is not None else spec.image)
-        user = operator.user if self.as_operator and operator is not None else None
+        user = self._user(operator)
         ranges = await self.cluster.items("limitranges", network.namespace)
         known_ranges = [] if isinstance(ranges, Refused) else ranges
         rendered = samples(spec, network, image, destinations, self.now, policy, known_ranges)
         if isinstance(archive, Archive):
             rendered += archive_samples(spec, network, image, archive.spec.destination)
         wanted = [fit(one, spec, known_ranges) for one in rendered]
-        responses = await asyncio.gather(*(self._try_create(one, user) for one in wanted))
+        trials = await asyncio.gather(*(try_forms(self.cluster, one, user) for one in wanted))
         context = DryRunContext(user is not None, self.manifest.names)
         for_helpers = replace(context, unread_limit_ranges=ranges) if isinstance(ranges, Refused) else context
-        results = list(zip(wanted, responses, strict=True))
+        results = [(trial.sample, trial.response) for trial in trials]
+        findings = [
+            judge_dry_run(one.id, one.description, got, for_helpers if one.is_helper else context)
+            for one, got in results
+        ]
         return (
-            [
-                judge_dry_run(one.id, _describe(one), got, for_helpers if one.is_helper else context)
-                for one, got in results
-            ],
+            [*findings, *await check_pod_changes(self.cluster, trials)],
             {one.id: one.manifest for one in wanted},
             {one.id: got for one, got in results if not isinstance(got, Refused)},
         )
 
-    async def _try_create(self, sample: Sample, user: str | None) -> Object | Refused:
-        """Try the sample and then its fallback, in the same way as `controller.pod_creation`."""
-        first = await self.cluster.try_create(sample.manifest, user)
-        retried = MAY_CONCERN_RESOURCES if sample.is_helper else MAY_CONCERN_SIDECAR
-        if sample.fallback is None or not isinstance(first, Refused) or first.reason not in retried:
-            return first
-        second = await self.cluster.try_create(sample.fallback, user)
-        return first if isinstance(second, Refused) and first.reason is ObstacleReason.QUOTA_EXCEEDED else second
+    async def _other_objects(
+        self,
+        network: NetworkRef,
+        spec: CCFNetworkSpec,
+        backups: ledgers.Backups | Refused,
+        operator: OperatorPod | None,
+        policy: PolicyInputs,
+        archive: Archive | Refused | None,
+    ) -> list[Finding]:
+        """Try the objects other than pods, Services and ledger PVCs."""
+        wanted = supporting_samples(spec, network, self.now, policy, operator, has_archive=isinstance(archive, Archive))
+        if not isinstance(backups, Refused):
+            schedules = {name: schedule for name, (schedule, _) in backups.schedules.items()}
+            wanted += backup_samples(spec, network, backups.destinations, schedules)
+        user = self._user(operator)
+        context = DryRunContext(user is not None, self.manifest.names)
+        found = await asyncio.gather(*(check_object(self.cluster, one, user, context) for one in wanted))
+        return [finding for findings in found for finding in findings]
 
     async def _quota(
         self,
@@ -317,22 +342,23 @@ class Checklist:
     async def _services(
         self, network: NetworkRef, spec: CCFNetworkSpec, status: NetworkStatus, operator: OperatorPod | None
     ) -> list[Finding]:
-        """Try the Services that do not exist yet, and count all of them. A dry run counts an existing one twice."""
+        """Try the Services, and count them separately, because a dry run counts an existing one twice."""
         wanted = {one.id: one.manifest for one in service_samples(spec, network)}
         found = await self.cluster.items("services", network.namespace)
         if isinstance(found, Refused):
             return [found.finding(check) for check in (*wanted, quota.SERVICES)]
-        user = operator.user if self.as_operator and operator is not None else None
+        user = self._user(operator)
         by_name, findings, existing, missing = {one["metadata"]["name"]: one for one in found}, [], [], []
-        for check, manifest in wanted.items():
+        responses = await asyncio.gather(*(self.cluster.try_create(one, user) for one in wanted.values()))
+        context = DryRunContext(user is not None)
+        for (check, manifest), response in zip(wanted.items(), responses, strict=True):
             name = manifest["metadata"]["name"]
             if name in by_name:
                 existing.append(by_name[name])
-                finding = Finding(check, Result.PASS, f"Service {name} exists.")
+                finding = judge_existing_service(check, name, response, context)
             else:
                 missing.append(manifest)
-                response = await self.cluster.try_create(manifest, user)
-                finding = judge_dry_run(check, f"Service {name}", response, DryRunContext(user is not None))
+                finding = judge_dry_run(check, f"Service {name}", response, context)
             findings.append(judge_service(finding, name, by_name.get(name), network.name, spec, status))
         quotas = await self.cluster.items("resourcequotas", network.namespace)
         if isinstance(quotas, Refused):
@@ -443,7 +469,3 @@ def judge_policy(spec: CCFNetworkSpec, config_map: Object | Refused | None) -> t
     if policy.problem:
         return Finding(POLICY, Result.FAILURE, policy.problem, "Create or correct the security policy."), policy
     return Finding(POLICY, Result.PASS, f"The security policy has the host data {policy.given}."), policy
-
-
-def _describe(sample: Sample) -> str:
-    return "a ledger PVC" if sample.manifest["kind"] != "Pod" else describe_pods([sample.id])

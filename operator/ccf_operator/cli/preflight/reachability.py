@@ -18,9 +18,9 @@ from ccf_operator.kube.parsing import service_view
 def judge_service(
     admission: Finding, name: str, raw: Object | None, network: str, spec: CCFNetworkSpec, status: NetworkStatus
 ) -> Finding:
-    """Return the finding for a Service. `admission` is the result of its dry run, or a pass if it exists as `raw`."""
+    """Return the finding for a Service. `admission` is the result of its dry run, and `raw` the existing Service."""
     about, result = f"Service {name}", Result.FAILURE if is_needed(spec, network, name) else Result.WARNING
-    if admission.result is Result.WARNING:  # A quota has refused the dry run.
+    if raw is None and admission.result is Result.WARNING:  # A quota has refused the dry run.
         return replace(admission, result=result)
     problems = [(one.reason, one.message) for one in status.obstacles if one.object == about]
     if raw is None:

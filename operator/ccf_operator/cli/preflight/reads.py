@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 import json
 import re
+import time
+from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from ccf_operator.ccf.governance.parsing import parse_members, parse_service_info
@@ -37,13 +39,33 @@ async def current_namespace(kubectl: Kubectl) -> str:
     return found.strip() or "default"
 
 
+@dataclass(frozen=True)
+class DryRunNote:
+    """What the dry run of one of the operator's requests showed besides its result."""
+
+    verb: str
+    kind: str
+    name: str
+    warnings: tuple[str, ...] = ()
+    extra_seconds: float = 0.0
+    """How much longer it took than the fastest read, which also starts kubectl and its credential plugin."""
+
+
 @dataclass
 class Cluster:
     """Reads from one cluster. Each list is requested only once."""
 
     kubectl: Kubectl
+    clock: Callable[[], float] = time.monotonic
     _slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(_CONCURRENT_REQUESTS))
     _lists: dict[tuple[str, str, str], list[Object] | Refused] = field(default_factory=dict)
+    _notes: list[DryRunNote] = field(default_factory=list)
+    _fastest_read: float | None = None
+
+    def take_notes(self) -> list[DryRunNote]:
+        """Return the notes of `try_create` and `try_patch` since the last call."""
+        notes, self._notes = self._notes, []
+        return notes
 
     async def schemas(self) -> dict[str, Object] | Refused:
         """Return the served schemas of the operator's kinds. Raises KubectlFailed if the cluster is unreachable."""
@@ -76,7 +98,8 @@ class Cluster:
         """List objects. The namespace is ignored for a cluster-scoped kind."""
         key = kind, namespace, selector
         if key not in self._lists:
-            found = await self._json(namespace, "get", kind, f"--selector={selector}", "--output", "json")
+            found, seconds = await self._json(namespace, "get", kind, f"--selector={selector}", "--output", "json")
+            self._fastest_read = seconds if self._fastest_read is None else min(self._fastest_read, seconds)
             self._lists[key] = found if isinstance(found, Refused) else found["items"]
         return self._lists[key]
 
@@ -97,12 +120,18 @@ class Cluster:
 
     async def try_create(self, manifest: Object, user: str | None) -> Object | Refused:
         """Return the object as the API server would store it. The request impersonates `user` if that is set."""
-        flags = ["--validate=false", *([f"--as={user}"] if user is not None else [])]
-        return await self._json(manifest["metadata"]["namespace"], "create", *_DRY_RUN, *flags, manifest=manifest)
+        return await self._try_write("create", manifest, user, *_DRY_RUN, "--validate=false", stdin=manifest)
+
+    async def try_patch(self, stored: Object, patch: Object, user: str | None) -> Object | Refused:
+        """Return the object as the API server would store it after a merge patch. `user` is as in `try_create`."""
+        target = f"{stored['kind'].lower()}/{stored['metadata']['name']}"
+        flags = ("--dry-run=server", "--type=merge", f"--patch={json.dumps(patch)}", "--output", "json")
+        return await self._try_write("patch", stored, user, target, *flags)
 
     async def try_apply(self, manifest: Object) -> Object | Refused:
         """Return the object as the API server would store it after `kubectl apply`."""
-        return await self._json(manifest["metadata"]["namespace"], "apply", *_DRY_RUN, manifest=manifest)
+        response, _ = await self._json(manifest["metadata"]["namespace"], "apply", *_DRY_RUN, manifest=manifest)
+        return response
 
     async def try_delete(self, kind: str, namespace: str, name: str) -> Refused | None:
         """Return why the API server would refuse to delete an object, or None if it would delete it."""
@@ -132,12 +161,34 @@ class Cluster:
             session.require_safe()
             return await session.read("/gov/service/join-policy", parse_join_policy)
 
-    async def _json(self, namespace: str, *arguments: str, manifest: Object | None = None) -> Object | Refused:
-        try:
-            async with self._slots:
-                stdin = json.dumps(manifest) if manifest is not None else None
-                text = await self.kubectl.within(namespace).run(*arguments, stdin=stdin)
-        except KubectlFailed as error:
-            return Refused(_REQUEST_DETAILS.sub("", str(error)))
-        found: Object = json.loads(text) if text.strip() else {}
-        return found
+    async def _try_write(
+        self, verb: str, subject: Object, user: str | None, *arguments: str, stdin: Object | None = None
+    ) -> Object | Refused:
+        metadata, identity = subject["metadata"], [f"--as={user}"] if user is not None else []
+        warnings: list[str] = []
+        response, seconds = await self._json(
+            metadata["namespace"], verb, *arguments, *identity, manifest=stdin, on_warning=warnings.append
+        )
+        extra_seconds = seconds - (self._fastest_read or 0.0)
+        self._notes.append(DryRunNote(verb, subject["kind"], metadata["name"], tuple(warnings), extra_seconds))
+        return response
+
+    async def _json(
+        self,
+        namespace: str,
+        *arguments: str,
+        manifest: Object | None = None,
+        on_warning: Callable[[str], None] | None = None,
+    ) -> tuple[Object | Refused, float]:
+        """Return the response, and the seconds that kubectl took.
+
+        There is no time limit, because admission can take as long as the API server allows.
+        """
+        stdin = json.dumps(manifest) if manifest is not None else None
+        async with self._slots:
+            started = self.clock()
+            try:
+                text = await self.kubectl.within(namespace).run(*arguments, stdin=stdin, on_warning=on_warning)
+            except KubectlFailed as error:
+                return Refused(_REQUEST_DETAILS.sub("", str(error))), self.clock() - started
+        return json.loads(text) if text.strip() else {}, self.clock() - started

@@ -1,0 +1,65 @@
+"""Checks with dry runs that the operator can change the labels of the running nodes without stopping them."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+
+from ccf_operator.cli.cluster.kubectl import Object
+from ccf_operator.cli.preflight.admission import DryRunContext, judge_dry_run
+from ccf_operator.cli.preflight.findings import Finding, Refused, Result
+from ccf_operator.cli.preflight.reads import Cluster
+from ccf_operator.model import labels, patch_guard
+from ccf_operator.model.names import NetworkRef
+
+NODE_UPDATE = "admission.node-update"
+
+_FIX = "Limit the mutating webhook or policy that makes this change to CREATE requests."
+_INVALID_SPEC = re.compile(r"is invalid: .*\bspec\b")
+_IMMUTABLE = "pod updates may not change fields"
+_CHANGED_LINE = re.compile(r"(?:^|; )([-+])\s+([^;]+)")
+_MOST_LINES = 6
+
+
+async def check_node_updates(cluster: Cluster, network: NetworkRef, user: str | None) -> list[Finding]:
+    """Return a finding for each running node. The dry runs impersonate `user` if that is set."""
+    pods = await cluster.items("pods", network.namespace, labels.selector_of(network.name))
+    if isinstance(pods, Refused):
+        return [pods.finding(NODE_UPDATE)]
+    nodes = [pod for pod in pods if patch_guard.is_guarded(pod)]
+    responses = await asyncio.gather(*(cluster.try_patch(pod, _label_patch(pod), user) for pod in nodes))
+    context = DryRunContext(as_operator=user is not None)
+    judged = (judge_update(pod, response, context) for pod, response in zip(nodes, responses, strict=True))
+    return [finding for finding in judged if finding is not None]
+
+
+def _label_patch(pod: Object) -> Object:
+    """Return the patch that follows an election. A policy may ignore a patch that changes nothing."""
+    is_primary = labels.PRIMARY in pod["metadata"]["labels"]
+    return {"metadata": {"labels": {labels.PRIMARY: None if is_primary else "true"}}}
+
+
+def judge_update(pod: Object, response: Object | Refused, context: DryRunContext) -> Finding | None:
+    """Return the finding for the dry run of a patch, or None if the node has stopped since its pod was read."""
+    what = f"a label change of pod {pod['metadata']['name']}"
+    if not isinstance(response, Refused):
+        if response["metadata"].get("uid") != pod["metadata"].get("uid") or not patch_guard.is_guarded(response):
+            return None
+        if changes := patch_guard.harmful_changes(pod, response):
+            message = f"In {what}, admission also changes {', and '.join(changes)}. That would stop the node."
+            return Finding(NODE_UPDATE, Result.FAILURE, message, _FIX)
+    elif response.message.startswith("Error from server (NotFound): pods "):
+        return None
+    elif patch_guard.REFUSAL in response.message:
+        reason = response.message[response.message.index(patch_guard.REFUSAL) :]
+        return Finding(NODE_UPDATE, Result.FAILURE, f"The patch guard refuses {what}: {reason}", _FIX)
+    elif response.reason is None and _INVALID_SPEC.search(response.message):
+        message = f"The API server refuses {what}, because admission also changes an immutable field"
+        return Finding(NODE_UPDATE, Result.FAILURE, f"{message}: {_changed_fields(response.message)}", _FIX)
+    return judge_dry_run(NODE_UPDATE, what, response, context)
+
+
+def _changed_fields(error: str) -> str:
+    """Return the changed lines of the API server's diff, without its long list of mutable fields and its context."""
+    lines = [f"{sign} {text.strip()}" for sign, text in _CHANGED_LINE.findall(error)]
+    return " ".join(lines[:_MOST_LINES]) if lines and _IMMUTABLE in error else error

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from copy import deepcopy
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
 from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.cli.drill import plan
 from ccf_operator.cli.drill.locations import address, own_location
 from ccf_operator.cli.drill.pod_labels import selected_labels, selects_every_network
 from ccf_operator.cli.drill.twin import twin_spec
@@ -29,7 +31,7 @@ OMITTED = """
 """
 CHANGED = """
     members constitution env recovery certificates governance clientInterface extraInterfaces pods pods.volumes
-    pods.volumeMounts pods.labels pods.annotations
+    pods.volumeMounts pods.labels pods.annotations objectMetadata
 """
 BUCKET = {"s3": {"bucket": "ledgers"}}
 LOCATION = BUCKET | {"prefix": "prod/bank"}
@@ -72,6 +74,7 @@ def test_twin_has_no_address_or_key_of_the_original():
         "extraInterfaces": [{"redirections": {"backupAddress": "bank.example:9000"}}, {"port": 9001}],
         "recovery": {"mode": "Manual"},
         "pods": {"annotations": {"external-dns.alpha.kubernetes.io/hostname": "bank.example", "owner": "ops"}},
+        "objectMetadata": {"annotations": {"external-dns.kubernetes.io/hostname": "bank.example", "team": "a"}},
     }
     before = deepcopy(original)
     assert twin(original) == {
@@ -81,6 +84,7 @@ def test_twin_has_no_address_or_key_of_the_original():
         "extraInterfaces": [{"redirections": {}}, {"port": 9001}],
         "recovery": {},
         "pods": {"annotations": {"owner": "ops"}},
+        "objectMetadata": {"annotations": {"team": "a"}},
     }
     assert original == before
 
@@ -175,3 +179,13 @@ def test_a_prefix_that_is_invalid_or_inside_the_original_is_refused(parent):
     with pytest.raises(Failure) as failed:
         own_location(LOCATION, "twin", parent)
     assert failed.value.code is Exit.USAGE
+
+
+async def test_twin_omits_selected_labels_from_both_fields_that_label_its_pods(monkeypatch):
+    spec = {"pods": {"labels": {"tier": "api"}}, "objectMetadata": {"labels": {"app": "bank", "team": "a"}}}
+    service = {"kind": "Service", "metadata": {"name": "front"}, "spec": {"selector": {"app": "bank", "tier": "api"}}}
+    inventory = Mock(kubectl=Mock(list=AsyncMock(return_value=[service])))
+    monkeypatch.setattr(plan, "observed_labels", AsyncMock(return_value=[{"app": "bank", "team": "a", "tier": "api"}]))
+    omitted = await plan._remove_selected_labels(spec, Mock(), inventory)
+    assert [setting.split()[0] for setting in omitted] == ["pods.labels.tier", "objectMetadata.labels.app"]
+    assert spec == {"pods": {"labels": {}}, "objectMetadata": {"labels": {"team": "a"}}}

@@ -51,7 +51,7 @@ async def check_cluster(kubectl: Kubectl, objects: Sequence[Object], route: Rout
 def _refusal(finding: Finding, omitted: Sequence[str]) -> Failure:
     """Return the error for a failed check. Its cause may be a setting that the drill has `omitted` from the pods."""
     code = Exit.UNSAFE if finding.id.startswith("quota.") else Exit.CHECK_FAILED
-    lacking = [setting for setting in omitted if setting.startswith("pods.")]
+    lacking = [setting for setting in omitted if setting.startswith(("pods.", "objectMetadata."))]
     if not finding.id.startswith("pod.") or not lacking:
         return Failure(code, finding.message, finding.fix or "")
     fix = (

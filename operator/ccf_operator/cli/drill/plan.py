@@ -20,7 +20,7 @@ from ccf_operator.cli.drill.original import Original
 from ccf_operator.cli.drill.pod_labels import selected_labels
 from ccf_operator.cli.drill.real_recoveries import require_no_recovery
 from ccf_operator.cli.drill.step import Step
-from ccf_operator.cli.drill.twin import twin_spec
+from ccf_operator.cli.drill.twin import METADATA_FIELDS, twin_spec
 from ccf_operator.cli.new_network.options import read_constitution
 from ccf_operator.model import labels
 
@@ -66,15 +66,20 @@ async def begin_plan(
 
 
 async def _remove_selected_labels(spec: Object, original: Original, inventory: Inventory) -> list[str]:
-    own = spec["pods"].get("labels")
-    if not own:
+    by_field = {parent: own for parent in METADATA_FIELDS if (own := spec.get(parent, {}).get("labels"))}
+    if not by_field:
         return []
     twin = inventory.manifest(labels.KIND, inventory.name, spec=spec)
     observed = await observed_labels(inventory.kubectl, twin, original.name)
-    selected = selected_labels(own, observed, await inventory.kubectl.list("services,poddisruptionbudgets", ""))
-    for key in selected:
-        del own[key]
-    return [f"pods.labels.{key} (selected by {selector})" for key, selector in selected.items()]
+    selecting = await inventory.kubectl.list("services,poddisruptionbudgets", "")
+    omitted = [
+        (parent, key, selector)
+        for parent, own in by_field.items()
+        for key, selector in selected_labels(own, observed, selecting).items()
+    ]
+    for parent, key, _ in omitted:
+        del by_field[parent][key]
+    return [f"{parent}.labels.{key} (selected by {selector})" for parent, key, selector in omitted]
 
 
 async def _check(plan: Plan, config_map: Object, omitted: Sequence[str]) -> str:

@@ -9,6 +9,9 @@ from ccf_operator.cli.cluster.kubectl import Object
 
 Path = tuple[str, ...]
 
+METADATA_FIELDS = ("pods", "objectMetadata")
+"""The fields of the spec whose labels and annotations the pods get."""
+
 _REPLACED: Sequence[Path] = (
     ("recoveryThreshold",),
     ("deletionProtection",),
@@ -40,7 +43,9 @@ def twin_spec(original: Object, *, with_secrets: bool, is_copy: bool) -> tuple[O
     if is_copy and original.get("rollout", {}).get("allowDowngrade"):  # A newer CCF may have written the backup.
         spec["rollout"] = {"allowDowngrade": True}
     paths = [*_SHARED, *(_NOT_IN_COPY if is_copy else ())]
-    paths += [("pods", "annotations", key) for key in pods.get("annotations", {}) if key.startswith("external-dns.")]
+    for parent in METADATA_FIELDS:
+        annotations = spec.get(parent, {}).get("annotations", {})
+        paths += [(parent, "annotations", key) for key in annotations if key.startswith("external-dns.")]
     omitted = [".".join(path) for path in paths if _remove(spec, path)]
     for interface in (spec.get("clientInterface", {}), *spec.get("extraInterfaces", ())):
         omitted += [f"the redirect to {target}" for target in interface.get("redirections", {}).values()]

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
@@ -33,11 +32,11 @@ def namespaced_object(kind: str, name: str, spec: Object, version: str = "v1") -
 
 
 @pytest.fixture
-def strict_namespace(setting: Setting, tmp_path: Path) -> Iterator[None]:
+def strict_namespace(setting: Setting) -> Iterator[None]:
     if not isinstance(setting.faults, LocalCluster):
         pytest.skip("only the local test cluster can reach a webhook on this machine and record connections")
     kubectl, namespace = setting.kubectl, setting.kubectl.namespace
-    with assigning_users(kubectl, tmp_path):
+    with assigning_users(kubectl):
         kubectl.run("label", "namespace", namespace, "pod-security.kubernetes.io/enforce=restricted")
         kubectl.apply(
             namespaced_object("LimitRange", "strict", {"limits": [LIMITS]}),

@@ -7,8 +7,8 @@ from collections.abc import Callable
 from datetime import datetime
 from typing import Any
 
-from ccf_operator.model import names
 from e2e.harness.network import Network
+from e2e.harness.policy_engine import policy_engine
 from e2e.harness.waiting import eventually, throughout
 
 Notes = dict[str, float]
@@ -50,8 +50,14 @@ def hang_backup(network: Network) -> Notes:
 
 
 def crash_majority(network: Network) -> Notes:
-    majority = network.primary(), network.backups()[0]
+    majority = network.majority()
     return _recover(network, lambda: network.kill(*majority))
+
+
+def crash_majority_with_silent_webhook(network: Network) -> Notes:
+    with policy_engine(network.kubectl) as engine:
+        engine.fall_silent()
+        return crash_majority(network)
 
 
 def crash_with_hang(network: Network) -> Notes:
@@ -74,13 +80,13 @@ def cut_power(network: Network) -> Notes:
 
 def _hang(network: Network, node: str) -> Notes:
     """The node is killed after it has lost its traffic, because its replacement would otherwise take five minutes."""
-    assert node in _endpoints(network)
+    assert node in network.endpoints()
     began = time.monotonic()
     network.freeze(node)
-    eventually(f"{node} loses its traffic", lambda: node not in _endpoints(network), within=60, every=0.1)
+    eventually(f"{node} loses its traffic", lambda: node not in network.endpoints(), within=60, every=0.1)
     notes = {"until the node lost its traffic": time.monotonic() - began}
     # This outlasts the client's timeout. An earlier kill would end the requests that wait for the node.
-    throughout(f"{node} gets no traffic", lambda: node not in _endpoints(network), during=10)
+    throughout(f"{node} gets no traffic", lambda: node not in network.endpoints(), during=10)
     network.kill(node)
     _wait_until_replaced(network, {node})
     return notes
@@ -94,13 +100,6 @@ def _recover(network: Network, fault: Callable[[], None]) -> Notes:
     timeline = status["history"][0]["timeline"]
     steps = {"winner chosen": "chosenAt", "members asked": "joinedAt", "accepted": "acceptedAt", "open": "openAt"}
     return {step: datetime.fromisoformat(timeline[field]).timestamp() - began for step, field in steps.items()}
-
-
-def _endpoints(network: Network) -> set[str]:
-    """Return the pods that get new connections from the client Service."""
-    slices = network.kubectl.list("endpointslices", f"kubernetes.io/service-name={names.client_service(network.name)}")
-    endpoints = [endpoint for one in slices for endpoint in one["endpoints"] or ()]
-    return {endpoint["targetRef"]["name"] for endpoint in endpoints if endpoint["conditions"]["ready"]}
 
 
 def _wait_until_replaced(network: Network, old: set[str]) -> None:

@@ -12,6 +12,7 @@ from typing import Any
 
 from ccf_operator.api.compatibility import with_actual_candidates
 from ccf_operator.ccf.failure_log import suggests_full_disk
+from ccf_operator.model import names
 from e2e.harness.client import Client, Written, missing
 from e2e.harness.connectivity import Connectivity
 from e2e.harness.consortium import Consortium, NodeInterface, retry
@@ -153,6 +154,12 @@ class Network:
     def serving(self) -> list[str]:
         """Nodes that serve clients."""
         return sorted(record["name"] for record in self.records() if record.get("serving") and "backfill" not in record)
+
+    def endpoints(self) -> set[str]:
+        """Return the pods that get new connections from the client Service."""
+        slices = self.kubectl.list("endpointslices", f"kubernetes.io/service-name={names.client_service(self.name)}")
+        endpoints = [endpoint for one in slices for endpoint in one["endpoints"] or ()]
+        return {endpoint["targetRef"]["name"] for endpoint in endpoints if endpoint["conditions"]["ready"]}
 
     def trusted(self) -> list[str]:
         """Return the nodes that have joined the service and have not terminated."""
@@ -327,6 +334,10 @@ class Network:
         """Return the trusted nodes other than the primary."""
         primary = self.primary()
         return [node for node in self.trusted() if node != primary]
+
+    def majority(self) -> list[str]:
+        """Return the smallest majority that includes the primary."""
+        return [self.primary(), *self.backups()[: self.nodes // 2]]
 
     def open(self, *, within: float = 120) -> Network:
         """Create the network, open it as its members, install the journal, and wait until it serves on every node."""

@@ -14,7 +14,11 @@ from support.consortium.members import generate_operator_member
 
 
 def recommended_network(
-    setting: Setting, *, storage_class: str | None = None, host_spread: Spread = Spread.PREFERRED
+    setting: Setting,
+    *,
+    nodes: int = Network.nodes,
+    storage_class: str | None = None,
+    host_spread: Spread = Spread.PREFERRED,
 ) -> Network:
     """Return a network with three members and the built-in constitution. It is not created yet.
 
@@ -31,7 +35,7 @@ def recommended_network(
         Network.name,
         setting.kubectl.namespace,
         setting.image,
-        Network.nodes,
+        nodes,
         members,
         consortium.constitution,
         is_unattended=True,
@@ -42,7 +46,7 @@ def recommended_network(
     spec["pods"]["hostSpread"] = host_spread.value
     del spec["pods"]["resources"]
     del spec["deletionProtection"]
-    return Network(setting, consortium=consortium, spec=spec)
+    return Network(setting, nodes=nodes, consortium=consortium, spec=spec)
 
 
 def operator_member_objects(
@@ -64,14 +68,18 @@ def operator_member_objects(
 
 
 def open_recommended(
-    setting: Setting, *, storage_class: str | None = None, host_spread: Spread = Spread.PREFERRED
+    setting: Setting,
+    *,
+    nodes: int = Network.nodes,
+    storage_class: str | None = None,
+    host_spread: Spread = Spread.PREFERRED,
 ) -> Network:
     """Open the recommended network in the setting's namespace, with active members and the journal application.
 
     The default StorageClass is the local test cluster's with ext4, which `Synchronous` durability needs.
     """
     storage_class = storage_class or setting.faults.ext4_volumes()
-    network = recommended_network(setting, storage_class=storage_class, host_spread=host_spread)
+    network = recommended_network(setting, nodes=nodes, storage_class=storage_class, host_spread=host_spread)
     network.kubectl.apply(*operator_member_objects(network))
     network.open()
     network.kubectl.run(

@@ -177,7 +177,7 @@ e2e-all: $(STAMP) ## Run all scenarios and integration tests on simulated CCF 6.
 	done; exit $${failed:-0}
 
 # The archive is checked first, because starting the cluster can take minutes. The new tag replaces `latest`, which would be pulled.
-e2e-ccf: $(STAMP) ## Run the recovery, rollout, client and hang scenarios on a CCF image (not in CI). CCF_ARCHIVE=FILE is from `docker save`
+e2e-ccf: $(STAMP) ## Run the recovery, rollout, client, hang and webhook scenarios on a CCF image (not in CI). CCF_ARCHIVE=FILE is from `docker save`
 	$(if $(CCF_ARCHIVE),,$(error Set CCF_ARCHIVE to a file that `docker save` wrote for a CCF image))
 	$(if $(filter existing,$(CLUSTER)),$(error CCF_ARCHIVE needs the local test cluster. With CLUSTER=existing, use `make e2e CCF_IMAGE=…`))
 	e2e/cluster/cluster image name "$$CCF_ARCHIVE"
@@ -203,7 +203,7 @@ bench-power-cut: $(STAMP) ## Compare recoveries of empty and long ledgers after 
 bench-lost-host: $(STAMP) ## Compare an ordinary recovery with one while a host stays down. RUNS=n repeats each (default 3)
 	$(BIN)/python -m e2e.bench.lost_host $(if $(RUNS),--runs $(RUNS))
 
-bench-client-outage: $(STAMP) ## Measure what the example client sees in rollouts, drains, crashes, hangs and power cuts. RUNS=3 EVENTS="drain majority-crash" WAIT=2m
+bench-client-outage: $(STAMP) ## Measure what the example client sees in rollouts, drains, crashes, hangs, power cuts and with a silent webhook. RUNS=3 EVENTS="drain majority-crash" WAIT=2m EARLIER_OPERATOR=DIRECTORY
 	$(BIN)/python -m e2e.bench.client_outage $(if $(RUNS),--runs $(RUNS)) $(if $(WAIT),--wait $(WAIT)) $(if $(EVENTS),--events $(EVENTS))
 
 bench-used-volumes: $(STAMP) ## Compare recoveries of a long ledger with spare volumes and of new networks, with a lost host or a skipped primary. SIZE=1GB RUNS=3

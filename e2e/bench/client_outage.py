@@ -1,7 +1,7 @@
 """`python -m e2e.bench.client_outage`: measure what the manual's example client sees in each event.
 
 The network is the one that `init --unattended` writes, and the agents have the manual's policy. It needs the local test
-cluster.
+cluster. If `EARLIER_OPERATOR` names a checkout, the runs alternate between its operator and the current one.
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
+from e2e.bench.earlier_operator import alternating_runs, earlier_operator
 from e2e.bench.filled_network import new_network, report
 from e2e.harness import client_events
 from e2e.harness.environment import Environment
@@ -24,8 +25,10 @@ from e2e.harness.example_clients import Application, Connections, running_applic
 from e2e.harness.network import Network
 from e2e.harness.recommended_setup import open_recommended
 from e2e.harness.running_agents import documented_settings, running_agents
+from e2e.harness.waiting import NeverHappened
 
-# The recoveries come last, because the primary of a recovered service cannot hand over.
+# The recoveries come last, because the primary of a recovered service cannot hand over. The silent webhook is the
+# last of them, because an earlier operator may not recover from it.
 EVENTS = {
     "rollout": client_events.roll_out,
     "drain": client_events.drain_primary,
@@ -35,6 +38,7 @@ EVENTS = {
     "majority-crash": client_events.crash_majority,
     "crash-and-hang": client_events.crash_with_hang,
     "power-cut": client_events.cut_power,
+    "majority-crash-silent-webhook": client_events.crash_majority_with_silent_webhook,
 }
 QUIET_WRITES = range(40, 60)
 """How many writes commit before an event. The network becomes idle, and the event meets the polls at a random phase."""
@@ -42,21 +46,33 @@ QUIET_WRITES = range(40, 60)
 
 def measure(environment: Environment, options: argparse.Namespace) -> Iterator[str]:
     """Yield the results of each event. Each run has its own network."""
-    for run in range(1, options.runs + 1):
-        with new_network(environment) as unused, ExitStack() as stack:
-            stack.callback(unused.setting.faults.heal)
-            network = open_recommended(unused.setting)
-            network.write()
-            changes = {"oldServiceDownFor": options.wait} if options.wait else {}
-            stack.enter_context(running_agents(network, **documented_settings(network) | changes))
-            applications = [stack.enter_context(running_application(network, one)) for one in Connections]
-            for event in options.events:
-                yield f"run {run}, {event}:"
-                yield from _measure_event(network, applications, event)
-            network.client.committed += [entry for one in applications for entry in one.committed()]
-            if missing := network.missing():
-                raise RuntimeError(f"committed before, missing now: {missing}")
-            yield f"run {run}: all {len(network.committed())} committed entries are readable"
+    for run, is_earlier in alternating_runs(options.runs):
+        if not is_earlier:
+            yield from _measure_run(environment, options, f"run {run}")
+            continue
+        title = f"run {run}, earlier operator"
+        with earlier_operator(environment):
+            try:
+                yield from _measure_run(environment, options, title)
+            except NeverHappened as problem:  # This is a result of the comparison, so the other runs continue.
+                yield f"{title}: stopped: {problem}"
+
+
+def _measure_run(environment: Environment, options: argparse.Namespace, title: str) -> Iterator[str]:
+    with new_network(environment) as unused, ExitStack() as stack:
+        stack.callback(unused.setting.faults.heal)
+        network = open_recommended(unused.setting)
+        network.write()
+        changes = {"oldServiceDownFor": options.wait} if options.wait else {}
+        stack.enter_context(running_agents(network, **documented_settings(network) | changes))
+        applications = [stack.enter_context(running_application(network, one)) for one in Connections]
+        for event in options.events:
+            yield f"{title}, {event}:"
+            yield from _measure_event(network, applications, event)
+        network.client.committed += [entry for one in applications for entry in one.committed()]
+        if missing := network.missing():
+            raise RuntimeError(f"committed before, missing now: {missing}")
+        yield f"{title}: all {len(network.committed())} committed entries are readable"
 
 
 def _measure_event(network: Network, applications: Sequence[Application], event: str) -> Iterator[str]:
@@ -91,7 +107,7 @@ def _wait_until_quiet(network: Network, application: Application) -> None:
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--runs", type=int, choices=range(1, 10), default=3, help="networks")
+    parser.add_argument("--runs", type=int, choices=range(1, 10), default=3, help="networks for each operator")
     parser.add_argument("--events", nargs="+", choices=EVENTS, default=list(EVENTS), help="in the order to run them")
     parser.add_argument("--wait", help="the agents' oldServiceDownFor, such as 2m (default: the manual's)")
     given = parser.parse_args()

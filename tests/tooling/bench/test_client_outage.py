@@ -1,0 +1,68 @@
+"""The client benchmark compares the current operator with an earlier one."""
+
+from __future__ import annotations
+
+from argparse import Namespace
+
+import pytest
+
+from e2e.bench import client_outage, earlier_operator
+from e2e.harness.waiting import NeverHappened
+
+
+class Cluster:
+    """Replaces the installations and the runs. Each run reports its title and the operator that is installed."""
+
+    def __init__(self) -> None:
+        self.installed = "current"
+        self.errors: dict[str, Exception] = {}
+
+    def install(self, operator: str) -> None:
+        self.installed = operator
+
+    def run(self, _environment, _options, title):
+        if self.installed in self.errors:
+            raise self.errors[self.installed]
+        yield f"{title} on {self.installed}"
+
+    def measure(self, runs: int) -> list[str]:
+        return list(client_outage.measure(None, Namespace(runs=runs)))
+
+
+@pytest.fixture
+def cluster(monkeypatch) -> Cluster:
+    cluster = Cluster()
+    monkeypatch.setattr(earlier_operator, "EARLIER", "old")
+    monkeypatch.setattr(earlier_operator, "install_checkout", lambda _, checkout: cluster.install(checkout.name))
+    monkeypatch.setattr(earlier_operator, "install", lambda _: cluster.install("current"))
+    monkeypatch.setattr(client_outage, "_measure_run", cluster.run)
+    return cluster
+
+
+def test_only_the_current_operator_runs_without_an_earlier_checkout(cluster, monkeypatch) -> None:
+    monkeypatch.setattr(earlier_operator, "EARLIER", None)
+    assert cluster.measure(runs=2) == ["run 1 on current", "run 2 on current"]
+
+
+def test_operators_take_turns_to_go_first(cluster) -> None:
+    assert cluster.measure(runs=2) == [
+        "run 1 on current",
+        "run 1, earlier operator on old",
+        "run 2, earlier operator on old",
+        "run 2 on current",
+    ]
+
+
+def test_timeout_of_the_earlier_operator_is_reported_and_the_runs_continue(cluster) -> None:
+    cluster.errors["old"] = NeverHappened("no candidate")
+    assert cluster.measure(runs=2)[-2:] == ["run 2, earlier operator: stopped: no candidate", "run 2 on current"]
+
+
+@pytest.mark.parametrize(
+    ("operator", "error"), [("current", NeverHappened("no candidate")), ("old", RuntimeError("entries are missing"))]
+)
+def test_other_failures_stop_the_benchmark_and_leave_the_current_operator(cluster, operator, error) -> None:
+    cluster.errors[operator] = error
+    with pytest.raises(type(error)):
+        cluster.measure(runs=1)
+    assert cluster.installed == "current"

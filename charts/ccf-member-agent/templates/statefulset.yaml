@@ -57,7 +57,7 @@ spec:
         - name: agent
           image: {{ include "ccf-member-agent.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          command: [python3, -m, ccf_operator.agent]
+          command: [python3, -E, -u, -B, -m, ccf_operator.agent]
           args:
             - run
             - {{ include "ccf-member-agent.argument" (print "--url=" .Values.url) }}

@@ -35,7 +35,7 @@ spec:
         - name: guard
           image: {{ include "ccf-operator.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          command: [python3, -m, ccf_operator.uninstall]
+          command: [python3, -E, -u, -B, -m, ccf_operator.uninstall]
           env:
             - name: CCF_OPERATOR_WATCH_NAMESPACES
               value: {{ join "," .Values.watchNamespaces | quote }}

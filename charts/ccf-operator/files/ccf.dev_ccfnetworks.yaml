@@ -4442,6 +4442,7 @@ spec:
                       - Fenced
                       - Excluded
                       - Ended
+                      - LabelsRefused
                       - Loser
                       - Abandoned
                       - Superseded
@@ -5538,6 +5539,23 @@ spec:
                   - opening
                   - publicKey
                   - recoveryCount
+              refusedLabels:
+                description: Internal.
+                type: object
+                properties:
+                  nodes:
+                    description: Internal.
+                    type: array
+                    items:
+                      type: string
+                  firstReplacement:
+                    description: Internal.
+                    type: integer
+                  stopped:
+                    description: Internal.
+                    type: boolean
+                required:
+                - firstReplacement
               joinFailures:
                 description: Failures of joining nodes since the last successful join. The delay before a retry increases
                   with each failure.

@@ -120,7 +120,7 @@ deletionProtection:
   # and they include the patch guard, which refuses a pod update by the operator that would stop a CCF node.
   # `Auto` installs them if the cluster serves that API (Kubernetes 1.30 or later). It skips them if watchNamespaces is
   # set and crd.install is false, because the installer of such a release may lack the permission. For the same
-  # reason, `helm upgrade` does not add them to a release that has none, unless you set `Always` or
+  # reason, `helm upgrade` keeps the policies but adds no missing one, unless you set `Always` or
   # deletionProtection.crd. The patch guard and the policies for networks and namespaces remain until you delete them.
   policies: Auto
   # If true, you can delete the CCFNetwork CRD only after you annotate it with ccf.dev/allow-deletion=true. Deleting

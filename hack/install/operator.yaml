@@ -18,6 +18,7 @@ metadata:
     app.kubernetes.io/instance: ccf-operator
   annotations:
     ccf.dev/deletion-policies: 'true'
+    ccf.dev/patch-guard: 'true'
 rules:
 - apiGroups:
   - ''

@@ -119,9 +119,10 @@ def test_policies_remain_when_an_installer_takes_over_from_an_administrator(rele
     assert release.cluster.kubectl("get", POLICIES, "-oname").stdout == before
 
 
-def test_release_with_policies_gets_the_patch_guard_and_leaves_it_on_uninstall(release: Release) -> None:
+def test_upgraded_release_keeps_the_patch_guard_after_one_opt_in_and_leaves_it_on_uninstall(release: Release) -> None:
     release.deploy(commit=VERSION_0_6)
-    release.deploy(MANAGER, "--reuse-values")
+    release.deploy(MANAGER, f"--set={OPT_IN}")
+    release.deploy(MANAGER, "--reset-values")
     assert (release.has_patch_guard(), release.relies_on_patch_guard()) == (True, True)
     release.helm("uninstall", *release.target, READER, "--no-hooks")
     assert release.has_patch_guard()
@@ -133,11 +134,10 @@ def test_release_without_policies_is_upgraded_without_the_patch_guard(release: R
     assert (release.has_patch_guard(), release.relies_on_patch_guard()) == (False, False)
 
 
-def test_installer_who_may_not_create_policies_upgrades_with_never(release: Release) -> None:
+def test_installer_who_may_not_create_policies_still_upgrades(release: Release) -> None:
     release.deploy(commit=VERSION_0_6)
-    with pytest.raises(AssertionError, match='patch-guard" is forbidden'):
-        release.deploy(EDITOR)
-    release.deploy(EDITOR, NEVER)
+    assert OPT_IN in release.deploy(EDITOR)
+    assert release.manages_policies()
     assert (release.has_patch_guard(), release.relies_on_patch_guard()) == (False, False)
 
 

@@ -1,6 +1,5 @@
 {{- /* A template cannot test the installer's permissions, and a forbidden `lookup` fails the release. With `Auto`, an
-       upgrade therefore adds no policies, and looks them up only if the previous revision rendered them. A release
-       that has the deletion policies also gets the patch guard, because its installer already manages policies. */ -}}
+       upgrade therefore adds no policies, and looks them up only if the previous revision rendered them. */ -}}
 {{- define "ccf-operator.installsDeletionPolicies" -}}
 {{- $values := default dict .Values.deletionProtection }}
 {{- $mode := dig "policies" "Auto" $values }}
@@ -19,6 +18,23 @@
 {{- else if include "ccf-operator.renderedDeletionPolicies" $role }}
 {{- /* That revision may have failed to create them. */}}
 {{- if lookup "admissionregistration.k8s.io/v1" "ValidatingAdmissionPolicy" "" (printf "%s-protect-networks" $name) }}yes{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- /* The patch guard follows the same rules, but has its own record. An installer who may update the deletion policies
+       of an earlier release may lack the permission to create another policy. */ -}}
+{{- define "ccf-operator.installsPatchGuard" -}}
+{{- if include "ccf-operator.installsDeletionPolicies" . }}
+{{- $values := default dict .Values.deletionProtection }}
+{{- if eq (dig "policies" "Auto" $values) "Always" }}yes
+{{- else }}
+{{- $name := printf "%s-%s" .Release.Namespace (include "ccf-operator.fullname" .) }}
+{{- $role := lookup "rbac.authorization.k8s.io/v1" "ClusterRole" "" (printf "%s-machines" $name) }}
+{{- if or .Release.IsInstall (not $role) $values.crd }}yes
+{{- else if eq (dig "annotations" "ccf.dev/patch-guard" "" $role.metadata) "true" }}
+{{- if lookup "admissionregistration.k8s.io/v1" "ValidatingAdmissionPolicy" "" (printf "%s-patch-guard" $name) }}yes{{ end }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

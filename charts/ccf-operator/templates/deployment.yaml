@@ -94,7 +94,7 @@ spec:
             {{- end }}
             - name: CCF_OPERATOR_ALLOWED_SECRETS
               value: {{ hasKey .Values "allowedSecrets" | ternary .Values.allowedSecrets (list "*/*") | join "," | default "none" | quote }}
-            {{- if include "ccf-operator.installsDeletionPolicies" . }}
+            {{- if include "ccf-operator.installsPatchGuard" . }}
             - name: CCF_OPERATOR_PATCH_GUARD
               value: "true"
             {{- end }}

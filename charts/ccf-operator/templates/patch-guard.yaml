@@ -1,4 +1,4 @@
-{{- if include "ccf-operator.installsDeletionPolicies" . }}
+{{- if include "ccf-operator.installsPatchGuard" . }}
 {{- $name := printf "%s-%s-patch-guard" .Release.Namespace (include "ccf-operator.fullname" .) }}
 {{- $labels := include "ccf-operator.labels" . }}
 {{- /* The guard outlives the release. Otherwise, an installer who may not delete policies could not take over with

@@ -9,8 +9,9 @@ metadata:
   name: {{ .Release.Namespace }}-{{ $name }}-machines
   labels: {{- $labels | nindent 4 }}
   annotations:
-    {{- /* The next upgrade reads this, because its installer may not be allowed to read the policies. */}}
+    {{- /* The next upgrade reads these, because its installer may not be allowed to read the policies. */}}
     ccf.dev/deletion-policies: {{ include "ccf-operator.installsDeletionPolicies" . | empty | not | quote }}
+    ccf.dev/patch-guard: {{ include "ccf-operator.installsPatchGuard" . | empty | not | quote }}
 rules:
   - apiGroups: [""]
     resources: [nodes, persistentvolumes]

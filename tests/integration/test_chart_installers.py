@@ -98,8 +98,9 @@ def test_upgrade_succeeds_after_a_failed_upgrade_to_0_3(release: Release, user: 
 def test_release_with_policies_keeps_managing_them(release: Release, commit: str | None) -> None:
     release.deploy(commit=commit)
     release.deploy()
-    assert OPT_IN not in release.deploy()
+    assert "does not manage the admission policies" not in release.deploy()
     assert release.manages_policies()
+    assert release.relies_on_patch_guard() is (commit is None)
 
 
 @pytest.mark.parametrize("value", [OPT_IN, "deletionProtection.crd=true"])

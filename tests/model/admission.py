@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.controller.execute import jobs
+from ccf_operator.controller.execute.job_runner import SLOW_WRITE_REPORTED_FOR
 from ccf_operator.controller.execute.pod_patches import requests_after
 from ccf_operator.controller.execute.refused_effects import dependencies
 from ccf_operator.domain import effects as fx
@@ -21,7 +22,13 @@ if TYPE_CHECKING:
     from model.history import History
 
 _HELPER_CREATIONS = (
-    fx.ScanVolume | fx.ProbeImage | fx.ScrubVolume | fx.ScrubSpareVolume | fx.CheckWrites | fx.CompareLedger
+    fx.ScanVolume
+    | fx.ProbeImage
+    | fx.ScrubVolume
+    | fx.ScrubSpareVolume
+    | fx.CheckWrites
+    | fx.CompareLedger
+    | fx.RunArchivePod
 )
 _POD_CREATIONS = fx.CreateNode | _HELPER_CREATIONS
 _POD_UPDATES = fx.PatchPod | fx.ReleasePod | fx.HoldPod | fx.UngatePod | fx.StopSidecars
@@ -70,6 +77,7 @@ class Admission:
     """Future values of these fields, each with the number of the reconcile that first meets them."""
     writes: list[SlowWrite] = field(default_factory=list)
     _created_with: dict[str, Policy | None] = field(default_factory=dict)
+    _slow_write_at: datetime | None = None
 
     def repair(self) -> None:
         self.delay, self.policy, self.changes = 0, None, []
@@ -84,7 +92,9 @@ class Admission:
         return bool(self.delay or self.writes)
 
     def are_writes_slow(self, now: datetime) -> bool:
-        return any(now - write.sent_at > SLOW_WRITE for write in self._awaited())
+        if any(now - write.sent_at > SLOW_WRITE for write in self._awaited()):
+            return True
+        return self._slow_write_at is not None and (now - self._slow_write_at).total_seconds() < SLOW_WRITE_REPORTED_FOR
 
     def record_creation(self, uid: str) -> None:
         self._created_with[uid] = self.policy
@@ -133,6 +143,7 @@ class Admission:
         for write in sorted(self.writes, key=lambda write: write.lands_at):
             if write.lands_at <= history.now:
                 self.writes.remove(write)
+                self._slow_write_at = write.lands_at
                 self._land(history, write)
 
     def _land(self, history: History, write: SlowWrite) -> None:

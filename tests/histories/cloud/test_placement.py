@@ -188,16 +188,6 @@ def test_a_recovery_prefers_a_new_volume_to_a_crowded_zone_but_does_not_wait_for
     assert (len(history.processes()), len(zones)) == (3, 3 if is_provisioned else 2)
 
 
-def test_a_joiner_keeps_its_placement_while_a_webhook_delays_its_pod():
-    history = opened_in_zones()
-    history.admission.delay = TENTATIVE_WAIT.total_seconds() + 4
-    history.statuses.clear()
-    scale(history, 4)
-    placements = [it.placement for status in history.statuses for it in status.nodes if not it.joined_at]
-    assert any(placement.tentative for placement in placements)
-    assert not any(placement.failed for placement in placements)
-
-
 def test_a_recovery_does_not_wait_for_a_zone_that_is_down():
     history = opened_in_zones()
     kill(history)

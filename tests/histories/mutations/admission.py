@@ -69,6 +69,13 @@ MUTATIONS = (
         _executor("test_late_archive_annotation_does_not_overwrite_a_newer_one", changed_at="during admission"),
     ),
     Mutation(
+        44,
+        "a claim fails before its pod can have started",
+        "domain.archive.claim.AWAITED_WHILE_SLOW",
+        timedelta(seconds=45),
+        _history("test_archive_is_not_called_unreachable_while_a_webhook_delays_the_claim_pod", delay=34),
+    ),
+    Mutation(
         45,
         "an update is sent although its dry run changed an image",
         "model.patch_guard.harmful_changes",

@@ -15,6 +15,7 @@ from histories.service.test_member_endpoint import recover_without_two_running_n
 from model import governed
 from model.admission import Policy
 from model.checks.member_endpoint import reachable_services, selected
+from model.site_history import active_site
 from model.steps.admission import is_ready, reopen_through_members_address, run_until, with_label
 from model.steps.running_service import backups, primary, run_for
 from model.steps.scenarios import (
@@ -65,6 +66,15 @@ def test_recovery_behind_a_silent_webhook_needs_few_rounds_of_writes(nodes):
     assert history.watched_since == watched_since
     assert ObstacleReason.SLOW_WRITES in obstacles(history)
     history.check_nothing_is_lost()
+
+
+@pytest.mark.parametrize("delay", [10, 34])
+def test_archive_is_not_called_unreachable_while_a_webhook_delays_the_claim_pod(delay):
+    site = active_site()
+    site.admission.delay = delay
+    kill(site)
+    reopen_through_members_address(site, seconds=600)
+    assert Reason.ARCHIVE_UNREACHABLE not in {status.reason for status in site.statuses}
 
 
 def test_primary_label_is_added_only_after_the_old_primary_has_lost_it():

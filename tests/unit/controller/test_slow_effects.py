@@ -3,16 +3,18 @@
 import asyncio
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
-from unittest.mock import Mock
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
 from ccf_operator.controller.execute.executor import Executor
 from ccf_operator.controller.execute.job_runner import PATIENCE, SLOW_WRITE_REPORTED_FOR, JobRunner
-from ccf_operator.controller.execute.jobs import jobs_for, must_wait
+from ccf_operator.controller.execute.jobs import is_outdated, jobs_for, must_wait
 from ccf_operator.controller.network_object import to_wire
+from ccf_operator.controller.networks.reconcile import Reconciler
 from ccf_operator.controller.operator_member import OperatorMember
 from ccf_operator.domain import effects as fx
+from ccf_operator.domain.decide import Plan
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.kube.parsing import claim_view, pod_view
 from ccf_operator.model import labels
@@ -22,6 +24,8 @@ from unit.controller import virtual_time
 from unit.controller.api_server import Answer, ApiServer
 
 DELAY = 10
+NETWORK = "/apis/ccf.dev/v1alpha1/namespaces/default/ccfnetworks/bank"
+CLAIMS = "/api/v1/namespaces/default/persistentvolumeclaims"
 PODS = "/api/v1/namespaces/default/pods"
 TRAFFIC, NO_TRAFFIC = (fx.LabelPod("a", "a", ((labels.TRAFFIC, value),)) for value in ("true", None))
 TRUSTED = fx.LabelPod("a", "a", ((labels.TRUSTED, "true"),))
@@ -69,7 +73,7 @@ class Network:
             "metadata": {"name": "bank", "namespace": "default", "uid": given.UID},
             "status": to_wire(self.status),
         }
-        self.server.replace("/apis/ccf.dev/v1alpha1/namespaces/default/ccfnetworks/bank", self.raw)
+        self.server.replace(NETWORK, self.raw)
         for name in "ab":
             self.set_labels(name)
         gateway = Gateway(self.server, has_patch_guard=True)
@@ -216,11 +220,43 @@ async def test_trusted_label_waits_for_the_disruption_budget():
 
 
 @simulated
-async def test_finalizer_stays_until_the_other_writes_have_finished():
-    network = Network(slow=("events",))
-    network.executor.gateway.remove_network_finalizer = Mock(side_effect=AssertionError("removed too early"))
-    assert await network.reconcile(fx.RemoveFinalizer(), EVENT) == []
-    network.executor.gateway.remove_network_finalizer.assert_not_called()
+async def test_finalizer_waits_for_the_annotation_of_a_pvc_but_not_for_an_event():
+    network, path = Network(slow=("events", "persistentvolumeclaims")), f"{CLAIMS}/v"
+    network.server.replace(path, {"metadata": {"name": "v", "uid": "v"}})
+    network.executor.gateway.remove_network_finalizer = remove = AsyncMock(return_value="done")
+    await network.reconcile(fx.RememberArchive("v", "v", "failed over"))
+    await until(5)
+    await network.reconcile(fx.RemoveFinalizer(), EVENT)
+    remove.assert_not_called()
+
+    await until(DELAY)
+    await network.reconcile(fx.RemoveFinalizer(), EVENT)
+    remove.assert_called_once()
+    assert network.server.objects[path]["metadata"]["annotations"] == {labels.ARCHIVE_ANNOTATION: "failed over"}
+
+
+def test_creation_of_a_helper_pod_is_cancelled_if_its_order_changes():
+    [removes], [only_reads] = jobs_for([fx.ScrubVolume("a", remove=(0,))]), jobs_for([fx.ScrubVolume("a")])
+    assert is_outdated(removes, only_reads)
+    assert not is_outdated(removes, removes)
+
+
+@simulated
+async def test_reconcile_does_not_wait_for_its_warnings():
+    network, loop = Network(slow=("events",), denies=labels.SAFE_TO_EVICT), asyncio.get_running_loop()
+    network.raw["metadata"]["finalizers"] = [labels.NETWORK_FINALIZER]
+    network.server.replace(NETWORK, network.raw)
+    observer = Mock(observe=AsyncMock(return_value=given.observation(network.status)))
+    plan = Plan(network.status, (EVICTABLE,))
+    reconciler = Reconciler(
+        network.executor.gateway, observer, network.executor, lambda _: plan, "default", "bank", given.UID
+    )
+    reconciler.status_writer.needs_rewrite = Mock(return_value=False)
+
+    await reconciler.reconcile()
+
+    assert any(path.endswith("/events") for _, path, _ in network.server.sent)
+    assert loop.time() < DELAY
 
 
 @simulated
@@ -252,7 +288,7 @@ async def test_helper_pod_is_hidden_until_its_confirmation_has_finished():
 @pytest.mark.parametrize("changed_at", ["before the request", "during admission"])
 def test_late_archive_annotation_does_not_overwrite_a_newer_one(changed_at):
     async def main():
-        network, path = Network(slow=("persistentvolumeclaims",)), "/api/v1/namespaces/default/persistentvolumeclaims/v"
+        network, path = Network(slow=("persistentvolumeclaims",)), f"{CLAIMS}/v"
         claim = {"metadata": {"name": "v", "uid": "v", "annotations": {}}, "spec": {}}
         newer = {"metadata": {**claim["metadata"], "annotations": {labels.ARCHIVE_ANNOTATION: "newer"}}, "spec": {}}
         network.server.replace(path, newer if changed_at == "before the request" else claim)

@@ -44,6 +44,7 @@ class JobRunner:
     _started: dict[Hashable, _Started] = field(default_factory=dict)
     """The jobs that had not finished when the current observation began, and those that have started since."""
     _slow_write_at: float | None = None
+    _optional: asyncio.Task[None] | None = None
 
     @property
     def unobserved(self) -> list[Job]:
@@ -91,9 +92,18 @@ class JobRunner:
             else:
                 one.task.add_done_callback(lambda task: None if task.cancelled() else self.notify())
 
+    async def run_optional(self, write: Callable[[], Coroutine[Any, Any, None]]) -> None:
+        """Run a write that is no effect, such as a warning. It is skipped while the previous one is still running."""
+        if self._optional is not None and not self._optional.done():
+            return
+        previous, self._optional = self._optional, asyncio.create_task(write())
+        if previous is not None:
+            previous.result()
+        await asyncio.wait([self._optional], timeout=self.patience)
+
     async def close(self) -> None:
         """Cancel all jobs. The API server then abandons their writes, unless it has already admitted them."""
-        await cancel_and_wait(*(one.task for one in self._started.values()))
+        await cancel_and_wait(self._optional, *(one.task for one in self._started.values()))
         self._started.clear()
 
     def _start(self, job: Job, apply: Apply) -> _Started:

@@ -87,8 +87,12 @@ def is_outdated(running: Job, wanted: Job | None) -> bool:
 
     A second patch of a pod would have to wait for the first, or repeat its admission. It therefore replaces the first.
     """
+    if isinstance(running.effects[0], fx.AnnotateClaim | fx.RememberArchive):
+        return False  # It records evidence, which a deleted network does not request again. It undoes no newer write.
     if wanted is None:
         return True
+    if not running.patches:
+        return not {it.retry_key for it in running.effects} <= {it.retry_key for it in wanted.effects}
     if wanted.removed_labels - running.removed_labels:
         return True
     if wanted.removed_labels:
@@ -104,8 +108,9 @@ def must_wait(job: Job, unfinished: Collection[Job], status: NetworkStatus) -> b
 def depends_on(job: Job, other: Job, status: NetworkStatus) -> bool:
     """Return whether a job may start only after the other one has finished."""
     match job.effects[0], other.effects[0]:
-        case fx.RemoveFinalizer(), _:
-            return True  # Nothing writes the final annotations or the events after the CCFNetwork is gone.
+        case fx.RemoveFinalizer(), effect:
+            # Nothing writes the final annotations after the CCFNetwork is gone. A failing Event must not keep it.
+            return not isinstance(effect, fx.PublishEvent)
         case fx.CreateNode(node), fx.CreateClaim(volume) | fx.RecreateClaim(volume):
             # A pod without its PVC is unschedulable, which placement would take for a lack of capacity.
             return any(record.name == node for record in status.nodes_on_volume(volume))

@@ -9,15 +9,16 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any
 
 import structlog
 
 from ccf_operator.api.attempt_status import AttemptSummary
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.controller.execute.executor import Executor
+from ccf_operator.controller.execute.executor import Executor, Failure
 from ccf_operator.controller.metrics import Metrics
 from ccf_operator.controller.network_object import Unreadable, is_deleting, to_wire
 from ccf_operator.controller.networks.loop_state import Outcome
@@ -139,13 +140,10 @@ class Reconciler:
 
         # 4. Execute the effects.
         failures = await self.executor.execute(plan.effects, raw, observation, plan.status)
-        for failure in failures:
-            if not failure.passing:
-                await self.warn(
-                    raw, "EffectFailed", f"The action {type(failure.effect).__name__} failed: {failure.why}"
-                )
-        if observation.spec.deletion_protection and began >= self._next_policy_probe:
-            await self._probe_deletion_policy(raw)
+        refused = [failure for failure in failures if not failure.passing]
+        must_probe = bool(observation.spec.deletion_protection) and began >= self._next_policy_probe
+        if refused or must_probe:
+            await self.executor.runner.run_optional(partial(self._send_warnings, raw, refused, must_probe=must_probe))
 
         # 5. Tell the loop what comes next.
         is_repeated, self._last_plan = (after, plan.effects) == self._last_plan, (after, plan.effects)
@@ -204,6 +202,12 @@ class Reconciler:
         except KubeError:
             return False
         return True
+
+    async def _send_warnings(self, raw: Raw, refused: Sequence[Failure], *, must_probe: bool) -> None:
+        for failure in refused:
+            await self.warn(raw, "EffectFailed", f"The action {type(failure.effect).__name__} failed: {failure.why}")
+        if must_probe:
+            await self._probe_deletion_policy(raw)
 
     async def _probe_deletion_policy(self, raw: Raw) -> None:
         """Warn if the cluster would delete this network although it is protected."""

@@ -42,6 +42,9 @@ VALID_FOR = timedelta(minutes=2)
 AWAITED_FOR = timedelta(seconds=45)
 """How long the attempt waits for a result before the claim counts as failed."""
 
+AWAITED_WHILE_SLOW = timedelta(minutes=3)
+"""The same while writes are slow. The pod needs two writes before it starts, and each can take half a minute."""
+
 
 def needs_archive_claim(context: ReadOnlyContext) -> bool:
     """Return whether the network has an archive, or was a site when its service last ran."""
@@ -166,7 +169,8 @@ def _unconfirmed(context: ReadOnlyContext, known: ArchiveClaim, pod: ArchivePod)
     # Without a site, a failed claim does not hold the recovery, so the pod is retried first.
     is_retry = pod.pod is not None and pod.pod.created_at - claim.since > ARCHIVE_RETRY
     fails_early = (is_retry or site_name(context) is not None) and failure is not None
-    if claim.state is ArchiveClaimState.PENDING and (fails_early or now - claim.since > AWAITED_FOR):
+    limit = AWAITED_WHILE_SLOW if context.observation.are_writes_slow else AWAITED_FOR
+    if claim.state is ArchiveClaimState.PENDING and (fails_early or now - claim.since > limit):
         claim.state = ArchiveClaimState.FAILED
         claim.since = now
         claim.problem = claim.problem or f"Pod {pod.wanted.name} has not finished."

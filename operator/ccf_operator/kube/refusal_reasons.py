@@ -33,6 +33,7 @@ _BY_MESSAGE: tuple[tuple[re.Pattern[str], ObstacleReason], ...] = (
     (re.compile(r"no PriorityClass with name"), ObstacleReason.PRIORITY_CLASS_MISSING),
     (re.compile(r"RuntimeClass \S+ not found"), ObstacleReason.RUNTIME_CLASS_MISSING),
     (re.compile(r"violates PodSecurity"), ObstacleReason.POD_SECURITY),
+    (re.compile(r"pod tolerations .* conflict with its \w+ whitelist"), ObstacleReason.ADMISSION_PLUGIN_DENIED),
     (re.compile(r"the storageclass that provisions the pvc must support resize"), ObstacleReason.EXPANSION_NOT_ALLOWED),
     (re.compile(r"because it is being terminated"), ObstacleReason.NAMESPACE_TERMINATING),
     (re.compile(r"Too long: (must have at most|may not be (longer|more) than)"), ObstacleReason.TOO_LARGE),

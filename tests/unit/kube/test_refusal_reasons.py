@@ -36,6 +36,12 @@ KNOWN = {one.reason for one in ADVICE if one.source is ObstacleSource.API_SERVER
             'pods "a" is forbidden: exceeded quota: team, requested: pods=1, used: pods=3, limited: pods=3',
             "QuotaExceeded",
         ),
+        (
+            500,
+            "",
+            "pod tolerations (possibly merged with namespace default tolerations) conflict with its namespace whitelist",
+            "AdmissionPluginDenied",
+        ),
         (403, "Forbidden", 'pods "a" is forbidden: violates PodSecurity "restricted:latest": …', "PodSecurity"),
         (
             403,

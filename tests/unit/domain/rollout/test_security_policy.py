@@ -16,7 +16,7 @@ from ccf_operator.domain.obstacles.sources import find_obstacles
 from ccf_operator.domain.presentation.rollout_summary import advise_on_rollout
 from ccf_operator.domain.rollout.fallback import find_fallback
 from ccf_operator.domain.rollout.join_policy import join_policy_target
-from ccf_operator.domain.security_policy import resolve_policy, unused_policy_copies, with_host_data
+from ccf_operator.domain.security_policy import ANNOTATIONS_LIMIT, resolve_policy, unused_policy_copies, with_host_data
 from ccf_operator.domain.spec_digests import revision_digest, revision_settings, spec_of_node, with_policy
 from ccf_operator.domain.steps.scaling import scale_and_replace_nodes
 from ccf_operator.model import names
@@ -201,3 +201,10 @@ def test_only_saved_policies_that_nothing_uses_are_deleted():
     inputs = given.inputs().with_policy(PolicyInputs(copies=frozenset({old, new, unused})))
     seen = given.context(context.status, spec=context.spec, inputs=inputs)
     assert list(unused_policy_copies(seen)) == [DeleteConfigMap(unused)]
+
+
+@pytest.mark.parametrize("field", ["pods", "objectMetadata"])
+def test_policy_must_fit_beside_the_other_annotations(field):
+    annotated = spec(**{field: {"annotations": {"note": "a" * 2000}}})
+    policy = "package policy\n" + "#" * ((ANNOTATIONS_LIMIT - 1000) * 3 // 4)
+    assert "have room for only" in resolve_policy(annotated, {"p": policy}).problem

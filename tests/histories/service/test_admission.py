@@ -44,6 +44,10 @@ def obstacles(history):
     return {one.reason for status in history.statuses for one in status.obstacles}
 
 
+def stopped_for_labels(*statuses):
+    return {it.name for status in statuses for it in status.nodes if it.stop is StopReason.LABELS_REFUSED}
+
+
 def planned(history):
     return history.status.counters.next_node
 
@@ -221,6 +225,23 @@ def test_one_joiner_is_recreated_so_that_the_members_have_an_address(nodes, poli
     history.check_nothing_is_lost()
 
 
+def test_joiner_stays_marked_while_its_deletion_is_slow():
+    history = webhook_returns_after_the_joiners_exist()
+    history.admission.delay, history.admission.delays_other_writes = 10, True
+    run_until(history, lambda: selected(history))
+    assert len(stopped_for_labels(*history.statuses)) == 1
+
+
+def test_joiner_is_kept_if_the_members_accept_before_its_deletion():
+    history = webhook_returns_after_the_joiners_exist()
+    history.admission.delay, history.admission.delays_other_writes = 30, True
+    run_until(history, lambda: stopped_for_labels(history.status))
+    before = {pod.name for pod in history.processes()}
+    history.accept()
+    run_for(history, 60)
+    assert before <= {pod.name for pod in history.processes()}
+
+
 @pytest.mark.parametrize("nodes", [1, 2])
 def test_node_that_the_quorum_needs_is_not_stopped_and_the_status_names_the_policy(nodes):
     history = running(nodes)
@@ -232,7 +253,7 @@ def test_node_that_the_quorum_needs_is_not_stopped_and_the_status_names_the_poli
     run_for(history, 120)
 
     assert history.status.attempt.number == 1
-    assert not any(record.stop is StopReason.LABELS_REFUSED for record in history.status.nodes)
+    assert not stopped_for_labels(history.status)
     assert "CREATE" in history.status.next_step
 
 
@@ -296,4 +317,4 @@ def test_service_that_the_members_have_accepted_is_not_stopped_for_its_labels():
     reconnect_hosts(history, "m0", "m1")
     run_for(history, 120)
     assert history.status.reason == Reason.TWO_SERVICES
-    assert not any(record.stop is StopReason.LABELS_REFUSED for record in history.status.nodes)
+    assert not stopped_for_labels(history.status)

@@ -159,7 +159,8 @@ def mistaken_stops(context: ReadOnlyContext, observed: ServiceView) -> Iterator[
     """Yield the nodes that are marked to stop although the service needs them, each with the recorded reason.
 
     A node of the service may stop only after the members remove it, an administrator requests it, or quorum loss is
-    proven. A node of a recovering network may not stop while it is in that network's configuration.
+    proven. A node of a recovering network may not stop while it is in that network's configuration, unless its labels
+    are refused before the members accept the service.
 
     The check uses the last recorded configuration, even if there is no primary. If that cancels a justified stop, a
     later step marks the node again. Nodes whose pods are already being deleted are skipped, because a deletion cannot
@@ -171,6 +172,9 @@ def mistaken_stops(context: ReadOnlyContext, observed: ServiceView) -> Iterator[
         is_current = record.attempt == (attempt.number if attempt is not None else None)
         if record.stop is None or not is_current or record.node_id is None or record.node_id not in needed:
             continue
+        is_unaccepted = attempt is not None and attempt.timeline.accepted_at is None
+        if record.stop is StopReason.LABELS_REFUSED and is_unaccepted:
+            continue  # Rule 45. No step would mark the same node again, because a stopping node gets no labels.
         if pod is not None and not pod.deleting:
             yield record, record.stop
 

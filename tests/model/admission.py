@@ -154,6 +154,8 @@ class Admission:
                 self.writes.append(write)
             return
         for effect in write.effects:
+            if isinstance(effect, fx.DeletePod) and history.cluster.would_destroy_volume(effect.pod):
+                continue  # The PVC was deleted after the request. A prompt deletion would not have protected it either.
             error = self.error_for(history, effect)
             if error is None and isinstance(effect, fx.SetServiceLabel):  # The status was read before the delay.
                 history.cluster.label(effect.pod, effect.uid, effect.label_changes)

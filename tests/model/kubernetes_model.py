@@ -652,7 +652,7 @@ class Kubernetes:
                 self._refuse(pod, claim, generation)
                 return
             raise Violation(f"{pod.name} is to write generation {generation} of {pod.volume}, which is taken")
-        if self.forgetful and max(claim.claimed, default=-1) > generation:
+        if (self.forgetful or pod.is_late) and max(claim.claimed, default=-1) > generation:
             self._refuse(pod, claim, generation)
             return
         if pod.record.command is Command.RECOVER and self.answer_to_stage:

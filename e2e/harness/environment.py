@@ -221,6 +221,10 @@ def install(environment: Environment) -> None:
         "--timeout",
         "180s",
     ]
+    is_current_and_local = environment.chart == CHART and os.environ.get("CLUSTER") != "existing"
+    if is_current_and_local and "ValidatingAdmissionPolicy" in environment.setting.kubectl.run("api-resources"):
+        # An upgrade adds no policy by default, and an earlier run may have left the release of an earlier chart.
+        command += ["--set", "deletionProtection.policies=Always"]
     done = subprocess.run(
         command, capture_output=True, text=True, env=environment.setting.kubectl.environment(), check=False
     )

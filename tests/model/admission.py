@@ -32,8 +32,8 @@ _HELPER_CREATIONS = (
 )
 _POD_CREATIONS = fx.CreateNode | _HELPER_CREATIONS
 _POD_UPDATES = fx.PatchPod | fx.ReleasePod | fx.HoldPod | fx.UngatePod | fx.StopSidecars
-_CHANGES = fx.CreateClaim | fx.AnnotateClaim | fx.DeletePod | fx.DeleteConfigMap | fx.AnswerDecision | fx.PublishEvent
-"""The other effects that always write. The rest mostly find their objects unchanged."""
+_CHANGES = fx.CreateClaim | fx.AnnotateClaim | fx.DeletePod | fx.DeleteConfigMap | fx.AnswerDecision
+"""The other effects that always write. Events are left out, because they expire if a history skips an hour."""
 
 
 class Policy(Enum):

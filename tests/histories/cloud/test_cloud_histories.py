@@ -56,6 +56,11 @@ def test_joiner_on_the_volume_of_a_late_primary_copies_nothing():
     assert history.cluster.transfers[joiner.uid].missing == 0
 
 
+def test_cancelled_candidate_that_is_created_after_its_successor_reads_nothing():
+    events = event_sequence(("admission", 31, 2), ("admission", 14, 2), ("late primary", 21, 4), ("passes", 14, 6))
+    recovers_when_repaired(old_network(Setup(leftovers=2)), events)
+
+
 @cache
 def _with_dropped_transactions():
     """Return a network whose nodes have reused the only volumes with transactions that a recovery dropped."""

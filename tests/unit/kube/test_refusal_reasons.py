@@ -39,7 +39,8 @@ KNOWN = {one.reason for one in ADVICE if one.source is ObstacleSource.API_SERVER
         (
             500,
             "",
-            "pod tolerations (possibly merged with namespace default tolerations) conflict with its namespace whitelist",
+            "pod tolerations (possibly merged with namespace default tolerations) "
+            "conflict with its namespace whitelist",
             "AdmissionPluginDenied",
         ),
         (403, "Forbidden", 'pods "a" is forbidden: violates PodSecurity "restricted:latest": …', "PodSecurity"),

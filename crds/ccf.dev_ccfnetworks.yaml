@@ -4553,6 +4553,7 @@ spec:
                       description: Internal.
                       type: string
                     ended:
+                      description: Proof that the node has terminated.
                       type: object
                       properties:
                         evidence:
@@ -4578,6 +4579,9 @@ spec:
                         message:
                           type: string
                         disruption:
+                          description: Why Kubernetes terminated the pod. This is the reason of the pod's `DisruptionTarget`
+                            condition, such as `EvictionByEvictionAPI` or `PreemptionByScheduler`, or `DeadlineExceeded` if
+                            the pod reached an `activeDeadlineSeconds` that the operator did not set.
                           type: string
                         diskKept:
                           type: boolean

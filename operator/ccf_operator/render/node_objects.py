@@ -13,13 +13,12 @@ from ccf_operator.api.node_status import Command, LedgerHistory, NodeRecord
 from ccf_operator.contract import layout
 from ccf_operator.contract.layout import STAGE_FILE
 from ccf_operator.contract.stage_plan import Former, HistoryPlan, StagePlan, dump_plan
-from ccf_operator.domain.spec_digests import node_digest
 from ccf_operator.domain.staging_pods import needs_staging_pod
 from ccf_operator.model import labels, names
 from ccf_operator.model.digests import digest
 from ccf_operator.model.text import to_json
 from ccf_operator.render.ccf_config import config_json
-from ccf_operator.render.metadata import owned_metadata
+from ccf_operator.render.node_config_map import node_config_map
 from ccf_operator.render.node_spec import NodeOrder
 from ccf_operator.render.pod import pod
 from ccf_operator.render.staging_pod import staging_pod
@@ -47,23 +46,13 @@ def config_map(order: NodeOrder) -> dict[str, Any]:
     which must still pass verification.
     """
     own_data = {"name": order.record.name, "volume": order.record.volume, "generation": order.record.generation}
-    return {
-        "apiVersion": "v1",
-        "kind": "ConfigMap",
-        "metadata": owned_metadata(
-            order.network,
-            order.record.name,
-            labels={labels.NODE: order.record.name},
-            annotations={labels.SPEC_DIGEST: node_digest(order.record)},
-        ),
-        "immutable": True,
-        "data": {
-            layout.CONFIG_FILE: config_json(order),
-            layout.STAGE_FILE: dump_plan(stage_plan(order)),
-            layout.NODE_DATA_FILE: to_json((order.spec.node_data or {}) | own_data),
-            **_files(order),
-        },
+    files = {
+        layout.CONFIG_FILE: config_json(order),
+        layout.STAGE_FILE: dump_plan(stage_plan(order)),
+        layout.NODE_DATA_FILE: to_json((order.spec.node_data or {}) | own_data),
+        **_files(order),
     }
+    return node_config_map(order, files)
 
 
 def stage_plan(order: NodeOrder) -> StagePlan:

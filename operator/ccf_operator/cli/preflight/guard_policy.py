@@ -11,7 +11,7 @@ from ccf_operator.cli.preflight.installation import RUNNING
 from ccf_operator.cli.preflight.reads import Cluster
 from ccf_operator.model import deletion_policy, patch_guard
 
-GUARD = "operator.patch-guard"
+GUARD = "operator.guard"
 
 _POLICIES = "validatingadmissionpolicies.admissionregistration.k8s.io"
 _BINDINGS = "validatingadmissionpolicybindings.admissionregistration.k8s.io"

@@ -18,6 +18,7 @@ from ccf_operator.cli.cluster.kubectl import Object
 from ccf_operator.cli.cluster.operator_pods import DEFAULT_NAMESPACE, OperatorPod
 from ccf_operator.cli.preflight.pod_purposes import describe_pods
 from ccf_operator.contract.archive import ArchiveOrder, Site, Task
+from ccf_operator.contract.layout import CONFIG_FILE
 from ccf_operator.domain.effects import ProbeImage, RunArchivePod, SearchBackups
 from ccf_operator.domain.observation import PolicyInputs, SpecReferences
 from ccf_operator.domain.spec_digests import with_policy
@@ -31,7 +32,7 @@ from ccf_operator.render.claim import claim
 from ccf_operator.render.disruption_budgets import recovery_budget, trusted_budget
 from ccf_operator.render.helper_pod_builder import helper_pod_forms
 from ccf_operator.render.network_policy import OperatorPods, network_policy
-from ccf_operator.render.node_objects import node_objects
+from ccf_operator.render.node_config_map import node_config_map
 from ccf_operator.render.node_spec import NodeOrder, Platform
 from ccf_operator.render.object_metadata import with_object_metadata
 from ccf_operator.render.pod import pod
@@ -147,7 +148,7 @@ def supporting_samples(
 ) -> list[Sample]:
     """Return the objects that a network needs besides its pods, its Services and its ledger PVCs."""
     order = _order(spec, network, _NAME, Command.JOIN, now, policy)
-    volume, (files, _) = order.record.volume, node_objects(order)
+    volume, files = order.record.volume, node_config_map(order, {CONFIG_FILE: "{}"})
     identity = identity_config_map(network, ServiceStatus(certificate=_NAME))
     trusted = trusted_budget(network, spec.nodes // 2 + 1)
     found = [

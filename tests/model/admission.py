@@ -34,6 +34,7 @@ _POD_CREATIONS = fx.CreateNode | _HELPER_CREATIONS
 _POD_UPDATES = fx.PatchPod | fx.ReleasePod | fx.HoldPod | fx.UngatePod | fx.StopSidecars
 _CHANGES = fx.CreateClaim | fx.AnnotateClaim | fx.DeletePod | fx.DeleteConfigMap | fx.AnswerDecision
 """The other effects that always write. Events are left out, because they expire if a history skips an hour."""
+_DENIED = "ValidatingAdmissionPolicy 'patch-guard' with binding 'patch-guard' denied request"
 
 
 class Policy(Enum):
@@ -112,7 +113,7 @@ class Admission:
             return Invalid("spec: Forbidden: pod updates may not change fields other than …", status=422)
         is_stopping = pod.deleting or isinstance(effect, fx.ReleasePod) or pod.seen.terminated is not None
         is_guarded = not (pod.is_staging or pod.is_gated or is_stopping)
-        return Forbidden(patch_guard.REFUSAL, status=403) if is_guarded else None
+        return Forbidden(f"{_DENIED}: {patch_guard.REFUSAL}", status=403) if is_guarded else None
 
     def submit(self, history: History, effects: tuple[fx.Effect, ...], observation: Observation) -> None:
         """Start and cancel jobs with the operator's own rules. Those that no webhook delays finish immediately."""

@@ -18,6 +18,11 @@ REFUSAL = "The update would stop a running CCF node"
 _CCF_CONTAINER = "ccf"
 
 
+def without_policy_name(message: str) -> str:
+    """Return an error from `REFUSAL` on, because the guard is not its cause. Any other error is returned unchanged."""
+    return message[max(0, message.find(REFUSAL)) :]
+
+
 def is_guarded(pod: Mapping[str, Any]) -> bool:
     """Return whether CCF runs in a pod, or can start in it at any moment."""
     metadata, spec, status = pod["metadata"], pod.get("spec") or {}, pod.get("status") or {}

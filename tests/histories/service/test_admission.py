@@ -110,6 +110,8 @@ def test_survivors_of_one_crash_keep_serving_under_a_new_policy(policy):
     assert survivors <= with_label(history, labels.TRAFFIC)
     assert history.status.recoveries == 0
     assert ObstacleReason.POD_REWRITTEN in {one.reason for one in history.status.obstacles}, "the primary label"
+    assert "bank-primary" in history.status.message
+    assert "patch-guard" not in history.status.message, "the guard is not the cause"
     assert history.status.refused_labels is None
 
 

@@ -39,15 +39,20 @@ _MISSING = re.compile(
 
 _TIMEOUT = re.compile(r"\(Timeout\)|request did not complete within")
 
+_ADD_METADATA = (
+    "To add a required label or annotation, use spec.objectMetadata. For an object that you apply yourself, set it in "
+    "that manifest or in kustomization.yaml."
+)
+
 _FIXES: dict[ObstacleReason | None, str] = {
     ObstacleReason.QUOTA_EXCEEDED: "Raise the ResourceQuota, or set requests and limits that fit it: "
     "spec.pods.resources for a node, or spec.pods.helperResources for a helper pod.",
     ObstacleReason.POD_SECURITY: "The pods meet the Pod Security level restricted. Check spec.pods and any webhook "
     "that changes pods.",
     ObstacleReason.ADMISSION_DENIED: "Change the spec to satisfy the webhook, or ask its owner for an exception. "
-    "To add a required label or annotation, use spec.objectMetadata.",
+    + _ADD_METADATA,
     ObstacleReason.POLICY_DENIED: "Change the spec to satisfy the policy, or ask its owner for an exception. "
-    "To add a required label or annotation, use spec.objectMetadata.",
+    + _ADD_METADATA,
     ObstacleReason.WEBHOOK_FAILED: "Repair the webhook. While it fails, it blocks a recovery.",
     ObstacleReason.NAMESPACE_TERMINATING: "Use another namespace, because this one is being deleted.",
     ObstacleReason.LIMIT_RANGE_VIOLATED: "Change the LimitRange, or spec.pods.resources for a node, "

@@ -41,7 +41,8 @@ def judge_speed(notes: Sequence[DryRunNote]) -> list[Finding]:
         return []
     message = (
         f"Admission is slow. These dry runs took much longer than a read: {', '.join(slow)}. A webhook that does not "
-        "respond is the likely cause. It delays each step of a recovery."
+        "respond is the likely cause. It delays each step of a recovery, and the other results do not include its "
+        "rules."
     )
     fix = (
         "Repair the webhook, or lower its timeoutSeconds. To list the webhooks, run: "

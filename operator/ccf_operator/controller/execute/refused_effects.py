@@ -18,6 +18,7 @@ from ccf_operator.domain.effects import Effect, NodeRequest, NodeRequestEffect
 from ccf_operator.domain.observation import Observation, RefusedEffect, RequestFailure
 from ccf_operator.kube.errors import KubeError, SpecMismatch
 from ccf_operator.kube.refusal_reasons import reason_of
+from ccf_operator.model import patch_guard
 from ccf_operator.model.backoff import Backoff
 
 FIRST, LONGEST, URGENT = 1.0, 30.0, 5.0
@@ -132,7 +133,7 @@ def refusal(effect: Effect, error: Exception, observation: Observation, *, passi
         source,
         about or f"{kind} {name}",
         reason,
-        str(error),
+        patch_guard.without_policy_name(str(error)),
         observation.now,
         passing,
         has_different_inputs=isinstance(error, SpecMismatch),

@@ -278,8 +278,9 @@ ADVICE: tuple[Advice, ...] = (
         ObstacleReason.POD_REWRITTEN,
         "Mutating admission changes the image, the deadline or an immutable field of the pod in each update. The "
         "operator cannot change the pod's metadata without stopping its node, so it leaves the pod unchanged.",
-        "Limit the mutating webhook or policy to the operation CREATE, or exempt the network's pods from it. The "
-        "operator automatically replaces a node that lacks a label that it needs. To list the mutating webhooks, run:",
+        "Limit the mutating webhook or policy to the operation CREATE, or exempt the network's pods from it. Until "
+        "then, the operator replaces a node only if it cannot serve without the change. To list the mutating "
+        "webhooks, run:",
         kubectl_command("get", "mutatingwebhookconfigurations"),
     ),
     Advice(

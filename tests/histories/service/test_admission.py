@@ -11,7 +11,6 @@ from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.api.reasons import Reason
 from ccf_operator.domain import effects as fx
 from ccf_operator.model import labels
-from histories.service.test_member_endpoint import recover_without_two_running_nodes
 from model import governed
 from model.admission import Policy
 from model.checks.member_endpoint import reachable_services, selected
@@ -26,6 +25,7 @@ from model.steps.scenarios import (
     names,
     opened,
     reconnect_hosts,
+    recover_without_two_running_nodes,
 )
 
 

@@ -19,21 +19,13 @@ from model.steps.scenarios import (
     opened,
     reconcile_until,
     reconnect_hosts,
+    recover_without_two_running_nodes,
 )
 from model.world import World
 
 
 def winner_key(history):
     return history.status.attempt.winner.public_key
-
-
-def recover_without_two_running_nodes(history):
-    declare_hosts_lost(history, "m0", "m1")
-    reconcile_until(history, lambda: history.status.attempt is not None)
-    history.pass_time(700)
-    reconcile_until(history, lambda: history.status.reason == Reason.APPROVAL_REQUIRED)
-    history.decide(Action.APPROVE)
-    reconcile_until(history, lambda: is_awaiting_members(history))
 
 
 def test_a_new_service_is_reachable_before_it_is_open() -> None:

@@ -1619,3 +1619,12 @@ ALL: tuple[Scenario, ...] = (
     exit_of_rejected_winner_is_never_reported,
     rejected_node_keeps_running,
 )
+
+
+def recover_without_two_running_nodes(history):
+    declare_hosts_lost(history, "m0", "m1")
+    reconcile_until(history, lambda: history.status.attempt is not None)
+    history.pass_time(700)
+    reconcile_until(history, lambda: history.status.reason == Reason.APPROVAL_REQUIRED)
+    history.decide(Action.APPROVE)
+    reconcile_until(history, lambda: is_awaiting_members(history))

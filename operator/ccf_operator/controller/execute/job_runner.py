@@ -65,7 +65,7 @@ class JobRunner:
         return self._slow_write_at is not None and now - self._slow_write_at < SLOW_WRITE_REPORTED_FOR
 
     def record_write(self, began: float) -> None:
-        """Record that a write has ended. `began` is its start on the event loop's clock."""
+        """Record that a write has finished. `began` is its start on the event loop's clock."""
         if _is_slow(began):
             self._slow_write_at = _now()
 

@@ -149,7 +149,7 @@ def may_plan_joiner(context: ReadOnlyContext, spec: CCFNetworkSpec) -> bool:
 
 
 def backoff_end(context: ReadOnlyContext, spec: CCFNetworkSpec) -> datetime | None:
-    """Return when the delay after a failed joiner ends, or None if it has ended or the spec has changed."""
+    """Return when the delay after a failed joiner ends, or None if it has passed or the spec has changed."""
     failures = context.status.join_failures
     if failures is None or failures.spec_digest not in (None, pod_spec_digest(spec)):
         return None

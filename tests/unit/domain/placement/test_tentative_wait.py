@@ -1,4 +1,4 @@
-"""A tentative placement is given up only after the scheduler has had its time."""
+"""A tentative placement is abandoned only after the scheduler has had its time."""
 
 from datetime import timedelta
 

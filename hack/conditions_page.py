@@ -133,7 +133,7 @@ def _obstacles() -> Iterator[str]:
     )
     yield "| source | reason | meaning | what to do |\n|---|---|---|---|\n"
     for one in ADVICE:
-        commands = ", ".join(f"`{command}`" for command in (one.command or "").splitlines())
+        commands = ", ".join(f"`{command}`" for command in (one.step.command or "").splitlines())
         todo = _uppercase_placeholders(f"{one.do} {commands}".rstrip())
         yield f"| {one.source.value} | `{one.reason}` | {one.means} | {todo} |\n"
 

@@ -11,6 +11,7 @@ import shlex
 import sys
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from typing import Literal, NewType, overload
 
 from ccf_operator.model import labels
 
@@ -18,6 +19,10 @@ KEPT_BY_FLUX = "--field-manager=ccf-admin"
 """Flux removes the fields of every manager whose name starts with `kubectl`, even those that Git does not set."""
 
 STOPPED_NODE_FLAG = "--stopped-node"
+
+ReadOnlyCommand = NewType("ReadOnlyCommand", str)
+"""A command that changes nothing in the cluster. Advice can offer any other command only with its consequence."""
+ReadingVerb = Literal["cp", "describe", "events", "get", "logs", "top"]
 
 _PLACEHOLDER = re.compile(r"\{\w+\}")
 _UNDECODED_BYTE = re.compile("[\udc80-\udcff]")
@@ -41,10 +46,24 @@ def _escaped_byte(found: re.Match[str]) -> str:
     return f"'$'\\x{ord(found[0]) - 0xDC00:x}''"
 
 
+@overload
+def kubectl_command(verb: ReadingVerb, /, *words: str, namespace: str | None = None) -> ReadOnlyCommand: ...
+@overload
+def kubectl_command(*words: str, namespace: str | None = None) -> str: ...
 def kubectl_command(*words: str, namespace: str | None = None) -> str:
     """Return a kubectl command. A word such as `{name}` stays unquoted, so that the result can be a template."""
     line = ["kubectl", *(("-n", namespace) if namespace else ()), *words]
     return " ".join(word if _PLACEHOLDER.fullmatch(word) else _quote(word) for word in line)
+
+
+def one_per_line(commands: Iterable[ReadOnlyCommand]) -> ReadOnlyCommand:
+    """Return several commands as one text."""
+    return ReadOnlyCommand("\n".join(commands))
+
+
+def taint_command(machine: str = "NAME", effect: str = "NoExecute") -> str:
+    """Return the command that declares a Kubernetes node out of service."""
+    return kubectl_command("taint", "node", machine, f"node.kubernetes.io/out-of-service=nodeshutdown:{effect}")
 
 
 def plugin_command(*words: str) -> str:
@@ -68,6 +87,10 @@ class NetworkCommands:
     network: str
     namespace: str
 
+    @overload
+    def kubectl(self, verb: ReadingVerb, /, *words: str) -> ReadOnlyCommand: ...
+    @overload
+    def kubectl(self, *words: str) -> str: ...
     def kubectl(self, *words: str) -> str:
         """Return a kubectl command in the network's namespace."""
         return kubectl_command(*words, namespace=self.namespace)

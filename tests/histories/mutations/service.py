@@ -389,7 +389,7 @@ MUTATIONS = (
         28,
         "the advice calls the volume of a later release unnecessary",
         "domain.recovery.stalled_candidates.judge_exclusion",
-        lambda _context, _excluded: ExclusionRisk.NONE,
+        lambda _stakes, _excluded: ExclusionRisk.NONE,
         UnitTest(
             "histories.test_long_waits",
             "test_advice_warns_that_the_volume_of_a_later_release_can_hold_a_later_service",
@@ -399,7 +399,7 @@ MUTATIONS = (
         28,
         "the advice promises an approval that trusted disks do not need",
         "domain.recovery.stalled_candidates.judge_exclusion",
-        lambda _context, _excluded: ExclusionRisk.NEEDS_APPROVAL,
+        lambda _stakes, _excluded: ExclusionRisk.NEEDS_APPROVAL,
         UnitTest("histories.test_long_waits", "test_advice_warns_that_trusted_disks_need_no_approval"),
     ),
     Mutation(

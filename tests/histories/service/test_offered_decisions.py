@@ -74,7 +74,7 @@ def paused() -> History:
 def test_plugin_and_operator_agree_on_each_decision(reach):
     history = reach()
     network = Network("bank", "default", history.cluster.network_uid, {}, history.status, {})
-    offered = {command.split()[3] for command, _ in plan(network).choices}
+    offered = {choice.command.split()[3] for choice in plan(network).choices}
     for action in (Action.APPROVE, Action.ABORT, Action.RESUME, Action.PIN, Action.EXCLUDE, Action.START):
         trial = copy.deepcopy(history)
         volume = trial.status.volumes[-1].name if action in (Action.PIN, Action.EXCLUDE) else None

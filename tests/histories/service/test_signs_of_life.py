@@ -89,7 +89,7 @@ def test_evidence_is_in_the_status_and_the_plan_from_its_first_reconcile():
         record = history.status.node(name)
         assert record.note == record.alive_evidence
         assert [line for line in shown.why if line.startswith(f"{name}:")] == [f"{name}: {record.alive_evidence}"]
-    assert any("--stopped-node" in command for command, _ in shown.choices)
+    assert any("--stopped-node" in choice.command for choice in shown.choices)
 
 
 @pytest.mark.parametrize("earlier", [(), (Action.ABORT,), (Action.ABORT, Action.RESUME), (Action.ABORT, Action.START)])

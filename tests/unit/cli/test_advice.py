@@ -10,9 +10,9 @@ from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
 from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.views.advice import out_of_service_commands
 from ccf_operator.domain.presentation.member_instructions import how_to_open, how_to_submit_shares
-from ccf_operator.model.command_lines import NetworkCommands
 from support.cli import phases
 from support.cli.phases import observe
+from support.domain import given
 from unit.cli.documented import parse
 from unit.cli.screens import advised_commands
 
@@ -68,8 +68,8 @@ def test_commands_in_member_instructions_parse(
 ) -> None:
     for variable in ("CERT", "KEY", "ENC_KEY"):
         monkeypatch.setenv(f"CCF_MEMBER_{variable}", "file.pem")
-    plugin = NetworkCommands("bank", "prod")
-    steps = [*how_to_open(plugin, governance, "IDENTITY"), how_to_submit_shares(plugin, governance)]
+    network = given.context(given.status())
+    steps = [*how_to_open(network, governance, "IDENTITY"), how_to_submit_shares(network, governance)]
     commands = [step.command.removeprefix("kubectl ccf ") for step in steps if step.command]
     assert len(commands) >= 2
     for command in commands:

@@ -45,7 +45,7 @@ def test_suggested_commands_parse(name: str, monkeypatch: pytest.MonkeyPatch) ->
     network = observe(WORLDS[name]()).network
     flags = ["--namespace", "prod", "--context", "x y"]
     with selecting(flags):
-        commands = [*advised_commands(network, *flags), *(with_flags(one) for one, _ in plan(network).choices)]
+        commands = [*advised_commands(network, *flags), *(with_flags(one.command) for one in plan(network).choices)]
     for command in commands:
         if " taint node " not in command:
             parse(command.removeprefix("kubectl ccf "))

@@ -34,7 +34,7 @@ from support.domain.given import UID, at, survey
 
 
 def commands(result: RecoveryPlan) -> list[str]:
-    return [command for command, _ in result.choices]
+    return [choice.command for choice in result.choices]
 
 
 @pytest.mark.parametrize("name", WORLDS)

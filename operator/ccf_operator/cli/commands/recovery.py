@@ -25,12 +25,14 @@ from ccf_operator.cli.cluster.network import Network, load
 from ccf_operator.cli.display.cluster_flags import with_flags, with_flags_in_text
 from ccf_operator.cli.display.formatting import Format, shorten
 from ccf_operator.cli.display.output import marked, message_console, print_sections, titled, write
-from ccf_operator.cli.display.terminal import console
+from ccf_operator.cli.display.terminal import console, error_console
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.confirmation import confirm
 from ccf_operator.cli.views import recovery_plan
 from ccf_operator.cli.views.attempt_view import describe_decision, history_section, timeline_line
+from ccf_operator.cli.views.choices import render_consequence, stakes_of
 from ccf_operator.domain.backup_text import describe_backups, restored_backups
+from ccf_operator.domain.presentation.consequences import of_decision
 from ccf_operator.inputs.kubectl_yaml import Dumper
 from ccf_operator.model import labels
 from ccf_operator.model.command_lines import kubectl_command, plugin_command
@@ -81,7 +83,10 @@ async def plan(kubectl: Kubectl, name: NetworkName, output: Output = Format.TEXT
     if output is Format.TEXT:
         console().print(recovery_plan.render(network, result, datetime.now(UTC)), crop=False)
         return
-    choices = [{"command": with_flags(command), "effect": effect} for command, effect in result.choices]
+    choices = [
+        {"command": with_flags(choice.command), "effect": choice.effect, "consequence": str(choice.consequence)}
+        for choice in result.choices
+    ]
     result = replace(result, now=with_flags_in_text(result.now), why=tuple(map(with_flags_in_text, result.why)))
     backups = _backup_fields(network)
     write({**asdict(result), "choices": choices, "possibleLoss": list(result.possible_loss), **backups}, output)
@@ -243,6 +248,7 @@ async def _decide(kubectl: Kubectl, name: str, make: Callable[[Network], Decisio
     decision = make(network)
     manifest = decisions.manifest(network, decision)
     if deciding.dry_run:
+        print_consequence(error_console(), network, decision)
         write(manifest, Format.YAML if deciding.output is Format.TEXT else deciding.output)
         return
     out = message_console(deciding.output)
@@ -253,14 +259,21 @@ async def _decide(kubectl: Kubectl, name: str, make: Callable[[Network], Decisio
 
 
 def _show(out: Console, network: Network, decision: Decision, manifest: dict[str, Any]) -> None:
-    out.print(recovery_plan.render(network, recovery_plan.plan(network), datetime.now(UTC)), crop=False)
+    situation = replace(recovery_plan.plan(network), choices=())
+    out.print(recovery_plan.render(network, situation, datetime.now(UTC)), crop=False)
     if decision.action is Action.START:
         print_sections(out, recovery_plan.render_start_effects(network))
-    if decision.stopped_nodes:
-        print_sections(out, recovery_plan.render_stop_warning(decision.stopped_nodes))
     text = yaml.dump(manifest, Dumper=Dumper, sort_keys=False)
     backups = map(Text, describe_backups(restored_backups(network.status)))
     print_sections(out, titled(f"Decision to submit: {decision.action.value}", Text(text.rstrip()), *backups))
+    print_consequence(out, network, decision)
+
+
+def print_consequence(out: Console, network: Network, decision: Decision) -> None:
+    """Print what a decision can lose, in the same words as the status."""
+    stopped = decision.stopped_nodes or ()
+    consequence = of_decision(stakes_of(network), decision.action, volume=decision.volume, stopped_nodes=stopped)
+    print_sections(out, render_consequence(consequence))
 
 
 async def submit(out: Console, kubectl: Kubectl, manifest: dict[str, Any]) -> dict[str, Any]:

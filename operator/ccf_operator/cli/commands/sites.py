@@ -16,7 +16,7 @@ from ccf_operator.cli.cluster.decisions import Decision
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.cluster.network import Network, load, with_archive
 from ccf_operator.cli.cluster.waiting import Progress
-from ccf_operator.cli.commands.recovery import report_answer, submit
+from ccf_operator.cli.commands.recovery import print_consequence, report_answer, submit
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import marked, message_console, print_sections, titled, write
 from ccf_operator.cli.errors import Exit, Failure
@@ -48,12 +48,9 @@ async def failover(
     status = network.status
     assert status.archive is not None
     owner = "the other cluster" if fenced_site in (UNNAMED_SITE, status.archive.site) else f"site {fenced_site}"
-    effects = [
-        *(status.archive.possible_loss or ()),
-        f"If a CCF node at {owner} still runs, two services can commit. You can never merge their ledgers.",
-    ]
+    effects = []
     if status.is_superseded:
-        effects.append("This site no longer reads the archive, which may reach further than the TxID shown above.")
+        effects.append("The failover reads the archive to its end, which may be later than the TxID shown above.")
     elif status.is_standby and status.reason != Reason.FOLLOWING:
         effects.append(f"This standby is not ready ({status.reason}). {status.message}")
     question = f"Is {owner} fenced, and do you accept this loss?"
@@ -95,6 +92,7 @@ async def _move(
     outage = "The service is unavailable until the members open it. Clients then need its new certificate."
     effects = [*effects, "This network keeps its ledger and its nodes." if keeps_serving else outage]
     print_sections(out, *archive_sections(network), titled("What happens", *(marked("-", one) for one in effects)))
+    print_consequence(out, network, decision)
     if deciding.dry_run:  # GitOps tools need a name
         manifest["metadata"]["name"] = manifest["metadata"].pop("generateName") + digest(manifest["spec"])[:8]
         write(manifest, output)

@@ -14,6 +14,7 @@ from rich.text import Text
 from ccf_operator.cli.display.cluster_flags import INLINE_COMMAND, PROGRAM
 from ccf_operator.cli.display.formatting import shorten
 from ccf_operator.cli.display.output import Commands, marked
+from ccf_operator.domain.presentation.consequence import WARNING
 
 
 def paragraphs(text: str) -> list[Text | Commands]:
@@ -27,8 +28,15 @@ def paragraphs(text: str) -> list[Text | Commands]:
             if position % 2:
                 parts.append(Commands(((piece.strip(), ""),)))
             elif prose := re.sub(r" ?\($", ":", piece.lstrip(" ).,;") if position else piece):
-                parts.append(Text(shorten(prose)))
+                parts.append(_prose(prose))
     return parts
+
+
+def _prose(line: str) -> Text:
+    text = Text(shorten(line))
+    if line.startswith(WARNING):
+        text.stylize("bad", 0, len(WARNING))
+    return text
 
 
 def labelled_paragraphs(label: str, text: str, style: str) -> list[RenderableType]:

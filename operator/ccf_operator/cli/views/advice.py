@@ -16,9 +16,9 @@ from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.display.formatting import sentence
 from ccf_operator.cli.display.output import Commands
 from ccf_operator.cli.display.status_text import paragraphs
-from ccf_operator.domain.presentation.machine_advice import REPLACE_NAME, taint_command
+from ccf_operator.domain.presentation.machine_advice import REPLACE_NAME
 from ccf_operator.domain.presentation.message import WITHOUT_PLUGIN
-from ccf_operator.model.command_lines import plugin_command
+from ccf_operator.model.command_lines import plugin_command, taint_command
 
 MEMBERS = "the members"
 ON_CALL = "an administrator"

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
-from functools import partial
 
 from rich.console import Group, RenderableType
 from rich.text import Text
@@ -25,21 +24,21 @@ from ccf_operator.cli.cluster.decisions import why_refused
 from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.display.cluster_flags import with_flags_in_text
 from ccf_operator.cli.display.formatting import by_number, sentence, shorten
-from ccf_operator.cli.display.output import Commands, Rows, marked, titled
+from ccf_operator.cli.display.output import Rows, marked, titled
 from ccf_operator.cli.display.status_text import paragraphs
 from ccf_operator.cli.views.advice import out_of_service_commands
 from ccf_operator.cli.views.attempt_view import describe_progress, details
+from ccf_operator.cli.views.choices import Choice, decide, fail_over, render_choices, stakes_of
 from ccf_operator.domain.backup_text import describe_backups, restored_backups
 from ccf_operator.domain.decisions.preconditions import why_not_cancel_start, why_not_decide, why_not_name_nodes
 from ccf_operator.domain.nodes.signs_of_life import describe_signs_of_life, nodes_seen_alive
+from ccf_operator.domain.presentation.consequences import of_taint
 from ccf_operator.domain.presentation.recovery_summary import EVERY_LEDGER_READ
-from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.quorum.quorum_loss import deciding_minority
 from ccf_operator.domain.recovery.older_volumes import volumes_without_candidate
 from ccf_operator.domain.recovery.ranking import best_candidate, recovered_candidates
 from ccf_operator.domain.recovery.standing_approval import has_read_every_ledger
 from ccf_operator.model import names
-from ccf_operator.model.command_lines import plugin_command, stopped_node_flags
 
 _ARCHIVE_REASONS = (
     Reason.CLAIMING_ARCHIVE,
@@ -49,12 +48,12 @@ _ARCHIVE_REASONS = (
     Reason.SWITCHOVER_BLOCKED,
 )
 
-Choices = tuple[tuple[str, str], ...]
+Choices = tuple[Choice, ...]
 
 
 @dataclass(frozen=True)
 class RecoveryPlan:
-    """Holds the text of a plan. Each choice is a command and a description of its effect."""
+    """Holds the text of a plan."""
 
     now: str
     why: tuple[str, ...]
@@ -81,18 +80,17 @@ def _confirmation(network: Network, nodes: list[str]) -> Choices:
     status = network.status
     if why_not_decide(status, Action.ABORT, names_nodes=True) or why_not_name_nodes(status, nodes):
         return ()
-    command = plugin_command("recovery", "abort", network.name, *stopped_node_flags(nodes))
-    return ((command, "Only after you have stopped these nodes: lets them count as terminated."),)
+    effect = "Only after you have stopped these nodes: lets them count as terminated."
+    return (decide(network, Action.ABORT, effect, stopped_nodes=nodes),)
 
 
-def _if_possible(network: Network, action: Action, *choices: tuple[str, str]) -> Choices:
+def _if_possible(network: Network, action: Action, *choices: Choice) -> Choices:
     """Return the choices for one action, unless the operator would refuse it."""
     return choices if why_refused(network, action) is None else ()
 
 
 def _plan_for_state(network: Network) -> RecoveryPlan:
     status = network.status
-    command = partial(_recovery_command, network)
     if status.outdated is not None:
         found = status.orphaned_volumes
         return RecoveryPlan(
@@ -111,23 +109,15 @@ def _plan_for_state(network: Network) -> RecoveryPlan:
             "Recovery is paused, so the operator takes no action.",
             (f"Decision {status.paused.decision} aborted attempt {status.paused.attempt}{reason}.",),
             (),
-            ((command("resume"), "Allows a new attempt to start."),),
+            (decide(network, Action.RESUME, "Allows a new attempt to start."),),
         )
     if status.orphaned_volumes is not None:
         return _adoption_plan(network, status.orphaned_volumes)
     if status.start is not None:
-        return _started(network, status.start, command("abort"))
+        return _started(network, status.start)
     if status.attempt is None:
-        return _without_attempt(network, command("start"))
+        return _without_attempt(network)
     return _attempt_plan(network, status.attempt)
-
-
-def _recovery_command(network: Network, *words: str) -> str:
-    return plugin_command("recovery", *words, network.name)
-
-
-def _volume_command(network: Network, action: str, volume: str) -> str:
-    return plugin_command("recovery", action, network.name, volume)
 
 
 def _as_reported(status: NetworkStatus) -> str:
@@ -136,10 +126,10 @@ def _as_reported(status: NetworkStatus) -> str:
 
 def _site_plan(network: Network, site: SiteStatus) -> RecoveryPlan:
     status = network.status
-    failover = plugin_command("failover", network.name, "--fenced-site", site.active_site or "SITE")
     keeps_serving = status.is_unclaimed and status.service.opened_at is not None
     effect = "archives this ledger" if keeps_serving else "recovers the service here"
-    choices = ((failover, f"Only if that site is fenced: {effect}."),) if site.token else ()
+    failover = fail_over(network, site.active_site or "SITE", f"Only if that site is fenced: {effect}.")
+    choices = (failover,) if site.token else ()
     return RecoveryPlan(_as_reported(status), (), tuple(site.possible_loss or ()), choices)
 
 
@@ -171,8 +161,9 @@ def _adoption_plan(network: Network, found: OrphanedVolumes) -> RecoveryPlan:
 
 def _attempt_plan(network: Network, attempt: Attempt) -> RecoveryPlan:
     status = network.status
-    command = partial(_recovery_command, network)
-    abort = _if_possible(network, Action.ABORT, (command("abort"), "Aborts the attempt and keeps the ledgers."))
+    abort = _if_possible(
+        network, Action.ABORT, decide(network, Action.ABORT, "Aborts the attempt and keeps the ledgers.")
+    )
     if attempt.reason in _ARCHIVE_REASONS:
         return RecoveryPlan(_as_reported(status), _reasons(status, attempt), tuple(attempt.possible_loss), abort)
     if (
@@ -186,8 +177,12 @@ def _attempt_plan(network: Network, attempt: Attempt) -> RecoveryPlan:
             _reasons(status, attempt),
             tuple(attempt.possible_loss),
             (
-                (command("approve"), f"Keeps the recovered service ({kept_candidate.tx_id}) and terminates the other."),
-                (command("abort"), "Keeps the other service and removes the recovered one."),
+                decide(
+                    network,
+                    Action.APPROVE,
+                    f"Keeps the recovered service ({kept_candidate.tx_id}) and terminates the other.",
+                ),
+                decide(network, Action.ABORT, "Keeps the other service and removes the recovered one."),
             ),
         )
     if attempt.winner is not None:
@@ -204,8 +199,7 @@ def _attempt_plan(network: Network, attempt: Attempt) -> RecoveryPlan:
     if status.next_step:  # The operator names the volume to exclude, if that helps, and says what it can lose.
         return RecoveryPlan(_as_reported(status), _reasons(status, attempt), tuple(attempt.possible_loss), abort)
     pending = [candidate.volume for candidate in attempt.candidates if candidate.result is None]
-    effect = "from this attempt, and can lose the transactions that only it holds."
-    exclusions = [(_volume_command(network, "exclude", it), f"Excludes {it} {effect}") for it in pending[:1]]
+    exclusions = [decide(network, Action.EXCLUDE, f"Excludes {it} from this attempt.", volume=it) for it in pending[:1]]
     done = sum(c.result is not None for c in attempt.candidates)
     return RecoveryPlan(
         f"Candidates with a result: {done} of {len(attempt.candidates)}. When enough of them have finished or timed "
@@ -222,7 +216,7 @@ def _approval_plan(network: Network, attempt: Attempt, abort: Choices) -> Recove
     ranking = recovered_candidates(attempt.candidates)
     best = next((c for c in ranking if c.volume == attempt.pinned), ranking[0] if ranking else None)
     if best is not None and why_refused(network, Action.APPROVE) is not None:
-        pins = [(_volume_command(network, "pin", c.volume), f"Recovers up to TxID {c.tx_id}.") for c in ranking]
+        pins = [decide(network, Action.PIN, f"Recovers up to TxID {c.tx_id}.", volume=c.volume) for c in ranking]
         choices = (*_if_possible(network, Action.PIN, *pins), *abort)
         return RecoveryPlan(_as_reported(status), _reasons(status, attempt), tuple(attempt.possible_loss), choices)
     if best is None:
@@ -243,13 +237,13 @@ def _approval_plan(network: Network, attempt: Attempt, abort: Choices) -> Recove
             (*_approval(network, "Accepts the loss of that service's transactions."), *abort),
         )
     others = [
-        (_volume_command(network, "pin", c.volume), f"Recovers up to TxID {c.tx_id} instead.")
+        decide(network, Action.PIN, f"Recovers up to TxID {c.tx_id} instead.", volume=c.volume)
         for c in ranking
         if c is not best
     ]
     return RecoveryPlan(
         f"The operator is waiting for your approval. If you approve, it recovers volume {best.volume} up to TxID "
-        f"{best.tx_id}. {_without_approval(network)} No data is lost while you wait.",
+        f"{best.tx_id}. {_without_approval(network)}",
         _reasons(status, attempt),
         tuple(attempt.possible_loss),
         (
@@ -261,7 +255,7 @@ def _approval_plan(network: Network, attempt: Attempt, abort: Choices) -> Recove
 
 
 def _approval(network: Network, effect: str) -> Choices:
-    return _if_possible(network, Action.APPROVE, (_recovery_command(network, "approve"), effect))
+    return _if_possible(network, Action.APPROVE, decide(network, Action.APPROVE, effect))
 
 
 def _mode(network: Network) -> str:
@@ -279,20 +273,19 @@ def _without_approval(network: Network) -> str:
 def _orphaned_volume_choices(
     network: Network, found: OrphanedVolumes, restore: Mapping[str, object] | None = None
 ) -> Choices:
-    command = partial(_recovery_command, network)
     then = "restores the backup in spec.restore" if restore is not None else "starts a new service"
     if restore is not None and restore.get("ifEmpty") == "Create":
         then += ", or starts a new service if there is none"
     chosen = [
-        (command("adopt", "--volume", volume), f"Recovers the service that is stored on {volume}.")
+        decide(network, Action.ADOPT, f"Recovers the service that is stored on {volume}.", volume=volume)
         for volume in found.to_choose_from
     ]
     adoptions = chosen
     if not chosen and any(volume.service is not None for volume in found.volumes):
-        adoptions = [(command("adopt"), "Recovers the previous network from these volumes.")]
+        adoptions = [decide(network, Action.ADOPT, "Recovers the previous network from these volumes.")]
     return (
         *_if_possible(network, Action.ADOPT, *adoptions),
-        (command("ignore"), f"Ignores these volumes permanently and {then}."),
+        decide(network, Action.IGNORE, f"Ignores these volumes permanently and {then}."),
     )
 
 
@@ -318,7 +311,7 @@ def _observations(status: NetworkStatus, evidence: Sequence[QuorumEvidence]) -> 
     return tuple(f"{one.node}: {one.detail or one.observation}" for one in current)
 
 
-def _started(network: Network, start: Start, abort: str) -> RecoveryPlan:
+def _started(network: Network, start: Start) -> RecoveryPlan:
     reason = f" ({start.reason})" if start.reason else ""
     why = (f"Decision {start.decision} started this recovery{reason}.",)
     if why_not_cancel_start(start) is None:
@@ -326,7 +319,8 @@ def _started(network: Network, start: Start, abort: str) -> RecoveryPlan:
             "The operator stops routing new clients to the service. It then terminates the nodes and starts attempt "
             f"{start.attempt}."
         )
-        return RecoveryPlan(now, why, (), ((abort, "Cancels the recovery. No node has been terminated yet."),))
+        abort = decide(network, Action.ABORT, "Cancels the recovery. No node has been terminated yet.")
+        return RecoveryPlan(now, why, (), (abort,))
     left = ", ".join(record.name for record in network.status.nodes if record.ended is None)
     return RecoveryPlan(
         f"The operator is terminating the nodes. Attempt {start.attempt} starts when so many nodes are proven to have "
@@ -336,7 +330,7 @@ def _started(network: Network, start: Start, abort: str) -> RecoveryPlan:
     )
 
 
-def _without_attempt(network: Network, start: str) -> RecoveryPlan:
+def _without_attempt(network: Network) -> RecoveryPlan:
     status = network.status
     evidence = _observations(status, status.quorum.evidence)
     mode = _mode(network)
@@ -349,7 +343,7 @@ def _without_attempt(network: Network, start: str) -> RecoveryPlan:
             "The operator does not start a recovery automatically because spec.recovery.mode is Disabled.",
             evidence,
             (),
-            ((start, "Recovers the service once, without changing the mode."),),
+            (decide(network, Action.START, "Recovers the service once, without changing the mode."),),
         )
     if status.quorum.verdict is Verdict.LOST:
         then = (
@@ -362,8 +356,12 @@ def _without_attempt(network: Network, start: str) -> RecoveryPlan:
         now = _describe_wait(status.quorum)
         if status.reason == Reason.OPERATOR_ISOLATED:
             return RecoveryPlan(now, (status.message, *evidence))
-        ends = (start, "If you cannot wait: terminates all CCF nodes and recovers from their volumes.")
-        return RecoveryPlan(now, evidence, (), (*out_of_service_commands(network), ends))
+        ends = decide(
+            network, Action.START, "If you cannot wait: terminates all CCF nodes and recovers from their volumes."
+        )
+        consequence = of_taint(stakes_of(network))
+        taints = (Choice(command, effect, consequence) for command, effect in out_of_service_commands(network))
+        return RecoveryPlan(now, evidence, (), (*taints, ends))
     return RecoveryPlan("The service has a quorum, so no recovery is needed.", evidence)
 
 
@@ -381,36 +379,22 @@ def _describe_wait(quorum: QuorumStatus) -> str:
 
 
 def render_start_effects(network: Network) -> RenderableType:
-    """Render the consequences of starting a recovery now."""
+    """Render what a recovery that starts now means for clients and members."""
     status = network.status
     lost = status.quorum.verdict is Verdict.LOST
     running = [record.name for record in status.nodes if record.ended is None]
-    count = len(status.configuration.nodes) if status.configuration is not None else len(running)
     ends = (
         f"The service becomes unavailable to all clients. The operator terminates these nodes: {', '.join(running)}."
         if running and not lost
         else ""
     )
-    unsaved = ", ".join(record.name for record in status.nodes if record.ended is None and lacks_ledger(record))
     lines = (
         ends,
-        f"The ledgers of these nodes are destroyed, because only their pods have them: {unsaved}." if unsaved else "",
-        "The operator recovers the service from its volumes. No committed transaction is lost if "
-        f"{deciding_minority(count)} of the {count} nodes' ledgers are intact. Otherwise, the recovery requires your "
-        "approval.",
+        "The operator recovers the service from its volumes.",
         "The members must then accept the recovered service and submit recovery shares. It stays closed until they do.",
         "Clients need the new service certificate.",
     )
     return titled("What happens when you start a recovery", *(marked("-", line) for line in lines if line))
-
-
-def render_stop_warning(nodes: Sequence[str]) -> RenderableType:
-    """Render what the user confirms by naming these nodes as stopped."""
-    warning = (
-        f"You confirm that these CCF processes have stopped: {', '.join(nodes)}. If one of them still runs, a recovery "
-        "can fork the service. The operator cannot merge two services."
-    )
-    return titled("What you confirm", marked("!", warning, "warn"))
 
 
 def render(network: Network, current_plan: RecoveryPlan, now: datetime) -> RenderableType:
@@ -436,7 +420,7 @@ def render(network: Network, current_plan: RecoveryPlan, now: datetime) -> Rende
     if current_plan.why:
         parts.append(titled("Why", *(marked("-", with_flags_in_text(shorten(line))) for line in current_plan.why)))
     if current_plan.choices:
-        parts.append(titled("Your options", Commands(current_plan.choices)))
+        parts.append(render_choices(current_plan.choices))
     return Group(*(line for part in parts for line in (part, "")))
 
 

@@ -46,9 +46,7 @@ def awaiting_archive(context: ReadOnlyContext) -> Message:
     subject = f"Recovery attempt {attempt.number}"
     if attempt.reason is Reason.ARCHIVE_UNREACHABLE:
         fenced = "the original network is fenced, and that " if context.status.copied_from else ""
-        text = (
-            f"Two active sites would fork the ledger. If you have checked that {fenced}no other site was promoted, run:"
-        )
+        text = f"Only if you accept that loss, and have checked that {fenced}no other site was promoted, run:"
         advice = for_decision(Action.APPROVE, _RETRIES, decision_step(context, text, Action.APPROVE, attempt.token))
         message = Message(f"{subject} cannot claim the archive, so another site may have taken over.")
         return message.with_details(attempt.message).with_advice(advice)

@@ -11,25 +11,24 @@ from ccf_operator.api.required_action import ActionKind
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.pod_progress import describe_state
 from ccf_operator.domain.nodes.uncreated_pods import awaits_admission
+from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.admission_advice import check_admission
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
     clock_time,
-    commands_for,
     for_decision,
     for_person,
     listed,
     optional,
 )
+from ccf_operator.domain.presentation.offers import commands_for
 from ccf_operator.domain.recovery.fencing import TRIES, is_next_node_awaited
 from ccf_operator.domain.recovery.replay import replay_limit, unmeasured_replay_time
 from ccf_operator.domain.recovery.stalled_candidates import (
     LONG_WAIT,
-    ExclusionRisk,
     Stall,
     has_other_ledger,
-    judge_exclusion,
     stalled_candidates,
     working_candidates,
 )
@@ -94,9 +93,11 @@ def _advise_on_stalls(context: ReadOnlyContext, stalls: Sequence[Stall]) -> Mess
     if context.status.restore_drill is not None or not has_other_ledger(context, stalled):
         last = Step("No other ledger is available, so the recovery cannot continue without a repair.")
         return for_person(ActionKind.OTHER, *repair, last, targets=[f"PersistentVolumeClaim {it}" for it in volumes])
-    warning = Step(join_sentences(*_describe_exclusion(context, stalled)))
-    exclusions = (_exclude(context, volume, f"To continue without volume {volume}, run:") for volume in volumes)
-    return for_decision(Action.EXCLUDE, *repair, warning, *exclusions)
+    exclusions = (
+        Step(f"To continue without volume {volume}, run:", offer)
+        for volume, offer in zip(volumes, offers.exclusions(context, volumes), strict=True)
+    )
+    return for_decision(Action.EXCLUDE, *repair, *_pods_to_terminate(context, stalled), *exclusions)
 
 
 def _check_storage(context: ReadOnlyContext, stalled: Sequence[Candidate]) -> Step:
@@ -114,39 +115,13 @@ def _deadlines(stalls: Sequence[Stall]) -> Iterator[Step]:
             yield Step(f"If nothing changes, node {stall.candidate.node} times out at {clock_time(stall.deadline)}.")
 
 
-def _describe_exclusion(context: ReadOnlyContext, excluded: Sequence[Candidate]) -> Iterator[str]:
-    """Yield what an administrator must know before excluding these candidates."""
-    yield "This attempt never reads an excluded volume again."
-    loss = "If the disk is only slow, you can lose committed transactions that no other volume holds."
-    match judge_exclusion(context, excluded):
-        case ExclusionRisk.NONE:
-            yield "The other volumes hold every committed transaction."
-        case ExclusionRisk.LATER_SERVICE:
-            yield (
-                "A volume that a later release wrote can hold a later service. If you exclude it, you can lose all "
-                "transactions of that service, and that loss needs no approval."
-            )
-        case ExclusionRisk.UNASKED:
-            yield f"{loss} Because spec.recovery.trustMachineDisks is set, that loss needs no approval."
-        case ExclusionRisk.NEEDS_APPROVAL:
-            yield f"{loss} The operator shows the possible loss and waits for your decision before it continues."
-            if context.spec.recovery.trust_machine_disks:
-                yield "If it reads another volume, trustMachineDisks can let it continue without your decision."
-            if context.spec.recovery.standing_approval is not None:
-                yield "The standing approval does not apply after an exclusion."
-    records = (_node_of(context, candidate) for candidate in excluded)
-    for record in records:
+def _pods_to_terminate(context: ReadOnlyContext, excluded: Sequence[Candidate]) -> Iterator[Step]:
+    for record in (_node_of(context, candidate) for candidate in excluded):
         if record is not None and record.machine is not None:
-            yield (
-                f"Pod {record.pod_name} must still terminate before the members vote. If it cannot, you may have to "
-                f"restart Kubernetes node {record.machine.name}."
+            yield Step(
+                f"After an exclusion, pod {record.pod_name} must still terminate before the members vote. If it "
+                f"cannot, you may have to restart Kubernetes node {record.machine.name}."
             )
-
-
-def _exclude(context: ReadOnlyContext, volume: str, text: str) -> Step:
-    commands = commands_for(context)
-    manifest = commands.decide(Action.EXCLUDE, context.attempt.token, volume=volume)
-    return Step(text, commands.plugin("recovery exclude", volume), manifest)
 
 
 def _add_long_replays(context: ReadOnlyContext, message: Message) -> Message:
@@ -166,8 +141,9 @@ def _add_long_replays(context: ReadOnlyContext, message: Message) -> Message:
         )
     ]
     if context.status.restore_drill is None and has_other_ledger(context, [first]):
-        steps.append(Step(join_sentences(*_describe_exclusion(context, [first]))))
-        steps.append(_exclude(context, first.volume, f"Only if node {first.node} hangs, exclude its volume:"))
+        [exclude] = offers.exclusions(context, [first.volume])
+        steps += _pods_to_terminate(context, [first])
+        steps.append(Step(f"Only if node {first.node} hangs, exclude its volume:", exclude))
     return message.with_details(detail).followed_by(optional(*steps))
 
 

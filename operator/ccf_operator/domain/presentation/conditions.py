@@ -45,6 +45,7 @@ from ccf_operator.domain.obstacles.services import (
     service_problems,
 )
 from ccf_operator.domain.obstacles.tracking import shorten
+from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.active_site_summary import describe_lost_bucket
 from ccf_operator.domain.presentation.durability_summary import DurabilityReason, summarize_durability
 from ccf_operator.domain.presentation.eviction_summary import summarize_evictions
@@ -53,7 +54,6 @@ from ccf_operator.domain.presentation.message import (
     ConditionState,
     Message,
     Step,
-    commands_for,
     listed,
     with_next_step,
 )
@@ -85,7 +85,6 @@ from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.volumes.ledgers import damaged_spare_volumes, damaged_volumes, spare_checks
 from ccf_operator.domain.volumes.scrub_reasons import is_at_rest, is_scrubbed
 from ccf_operator.model.allowed_secrets import describe_refused
-from ccf_operator.model.command_lines import kubectl_command
 from ccf_operator.model.plurals import counted
 
 SERVICE_DEADLINE_SECONDS = 600
@@ -448,9 +447,7 @@ def _certificates(context: ReadOnlyContext) -> ConditionState:
     expired = any(one.at <= context.now for one in found)
     message = describe_expiry(context, found)
     if not operator_renews(context.status):
-        renew = Step(
-            "To renew the certificates with the plugin, each member runs:", commands_for(context).plugin("renew")
-        )
+        renew = Step("To renew the certificates with the plugin, each member runs:", offers.govern(context, "renew"))
         message = f"{message}\n{renew}"
     return ConditionState(True, "Expired" if expired else "RunOutSoon", message)
 
@@ -532,10 +529,7 @@ def _discard(context: ReadOnlyContext, volume: str) -> Step:
     are_intact = checks and all(it is not None and it.up_to is not None and it.problem is None for it in checks)
     if claim is None or counts or not are_intact or not is_at_rest(context.status):
         return Step("Keep the volume until the network is healthy and the ledgers of all nodes are verified.")
-    command = commands_for(context).kubectl("delete", "pvc", volume)
-    if claim.reclaim_policy != "Delete":  # The operator would recreate the PVC of a retained volume.
-        command = f"{kubectl_command('delete', 'pv', str(claim.volume_name), '--wait=false')} && {command}"
-    return Step("The nodes have intact ledgers, so you can delete the volume:", command)
+    return Step("The nodes have intact ledgers, so you can delete the volume:", offers.delete_volume(context, claim))
 
 
 def _replace(context: ReadOnlyContext, node: NodeRecord) -> Step:
@@ -549,7 +543,7 @@ def _replace(context: ReadOnlyContext, node: NodeRecord) -> Step:
     enough = configurations and all(len(ids & set(nodes)) >= majority(len(nodes)) for nodes in configurations)
     if enough and intact:
         text = f"To replace node {node.name} with a node that has an intact copy of the ledger, run:"
-        return Step(text, commands_for(context).delete_pods([node.name]))
+        return Step(text, offers.delete_pods(context, [node.name]))
     return Step(
         f"Do not terminate node {node.name}. The other nodes need it for a quorum, or are not known to have intact "
         "ledgers. Add nodes first."

@@ -9,8 +9,11 @@ from ccf_operator.api.attempt_status import AttemptCrash
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.presentation.message import Message, Step, commands_for, for_person, optional
+from ccf_operator.domain.presentation import offers
+from ccf_operator.domain.presentation.message import Message, Step, for_person, optional
+from ccf_operator.domain.presentation.offers import commands_for
 from ccf_operator.domain.recovery.crashes import crashed_attempts, memory_crash, memory_of
+from ccf_operator.model.command_lines import one_per_line
 from ccf_operator.model.quantities import to_bytes
 
 _MIB = 2**20
@@ -48,14 +51,14 @@ def _raise_memory(context: ReadOnlyContext, crash: AttemptCrash) -> Message:
     memory = {"memory": f"{max(math.ceil(2 * current / _MIB), _LEAST_ADVISED_MIB)}Mi"}
     side = "limits" if "memory" in context.spec.pods.resources.get("limits", {}) else "requests"
     patch = json.dumps({"spec": {"pods": {"resources": {side: memory}}}}, separators=(",", ":"))
-    command = commands_for(context).patch(patch)
-    step = Step(f"An administrator must raise spec.pods.resources.{side}.memory. {only_new} For example:", command)
-    return for_person(ActionKind.FIX_INPUTS, step, command=command)
+    offer = offers.change_setting(context, patch)
+    step = Step(f"An administrator must raise spec.pods.resources.{side}.memory. {only_new} For example:", offer)
+    return for_person(ActionKind.FIX_INPUTS, step, command=offer.command)
 
 
 def _find_cause(context: ReadOnlyContext) -> Message:
     kubectl = commands_for(context).kubectl
-    logs = "\n".join(kubectl("logs", "-f", record.name, "-c", "ccf") for record in context.status.current_nodes())
+    logs = one_per_line(kubectl("logs", "-f", record.name, "-c", "ccf") for record in context.status.current_nodes())
     events = Step(
         "If the pods were evicted or killed, raise the memory in spec.pods.resources. To check that, run:",
         kubectl("events", "--types=Warning"),

@@ -14,12 +14,12 @@ from ccf_operator.domain.membership.first_node import may_have_served
 from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.nodes.unreported import unreported_end
 from ccf_operator.domain.observation import Observation
+from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.machine_advice import release_machines
 from ccf_operator.domain.presentation.member_instructions import how_to_open, proposals_so_far
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
-    commands_for,
     for_members,
     for_person,
     listed,
@@ -38,8 +38,7 @@ from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.quorum.unheard_by_primary import nodes_unheard_by_primary
 from ccf_operator.domain.restore.from_backup import describe_restore
 from ccf_operator.domain.sentences import join_sentences
-from ccf_operator.model import labels, names
-from ccf_operator.model.command_lines import kubectl_command
+from ccf_operator.model import names
 
 
 def name_taken(observation: Observation) -> Message:
@@ -51,14 +50,13 @@ def name_taken(observation: Observation) -> Message:
     objects = observation.name_taken
     taken = ", ".join(objects)
     paths = (one.lower().replace(" ", "/") for one in objects)
-    owner = f"{labels.NETWORK_UID}={observation.uid}"
-    hand_over = kubectl_command("annotate", *paths, owner, "--overwrite", "--namespace", observation.namespace)
+    hand_over = offers.hand_over_objects(observation.namespace, observation.uid, paths)
     advice = for_person(
         ActionKind.FREE_NAMES,
         Step(f"Delete or rename {taken}, or give the network another name."),
         Step("If the operator created the objects for an earlier network with this name, hand them over:", hand_over),
         targets=objects,
-        command=hand_over,
+        command=hand_over.command,
     )
     problem = f"The network needs the names of these objects, which already exist and do not belong to it: {taken}."
     return Message(problem).with_advice(advice)
@@ -82,8 +80,7 @@ def drill_finished(context: ReadOnlyContext) -> Message:
     drill = context.status.restore_drill
     assert drill is not None
     result = drill.message or f"CCF recovered the public ledger up to TxID {drill.tx_id}."
-    objects = f"ccfnetwork/{context.name}", f"pvc/{names.restored_volume(context.name, context.uid)}"
-    step = Step("Delete the drill and its copy of the ledger:", commands_for(context).kubectl("delete", *objects))
+    step = Step("Delete the drill and its copy of the ledger:", offers.delete_drill(context))
     return Message(f"The restore drill has finished. {result}").with_advice(
         for_person(ActionKind.RECREATE_NETWORK, step)
     )
@@ -152,13 +149,13 @@ def joining(context: ReadOnlyContext, service: ServiceView, joined: int) -> Mess
 
 
 def members_must_open(context: ReadOnlyContext) -> Message:
-    commands, governance = commands_for(context), context.status.governance
+    governance, open_service = context.status.governance, offers.open_service(context, "open")
     identity = f"next_service_identity set to service_cert.pem from ConfigMap {names.identity_config_map(context.name)}"
-    steps = how_to_open(commands, governance, identity)
+    steps = how_to_open(context, governance, identity)
     return (
         Message("The service is running and waits for its members to open it.")
         .with_details(proposals_so_far(governance))
-        .with_advice(for_members(ActionKind.OPEN_SERVICE, *steps, command=commands.plugin("open")))
+        .with_advice(for_members(ActionKind.OPEN_SERVICE, *steps, command=open_service.command))
     )
 
 
@@ -183,13 +180,13 @@ def _recreate_network(
     """
     if deleted := [volume.name for volume, _ in claims_to_recreate(context)]:
         return _wait_for_claims(context, deleted)
-    delete = commands_for(context).kubectl("delete", "ccf", context.name)
+    delete = offers.delete_network(context)
     corrected = " with a higher spec.pods.resources.limits.memory" if out_of_memory else ""
     create = Step(
         f"Then create it again{corrected}. The volumes are kept, and the operator reads them. You then decide whether "
         "to recover the service, if it had been opened, or to start a new one."
     )
-    return for_person(ActionKind.RECREATE_NETWORK, Step(instruction, delete), create, command=delete)
+    return for_person(ActionKind.RECREATE_NETWORK, Step(instruction, delete), create, command=delete.command)
 
 
 def _wait_for_claims(context: ReadOnlyContext, volumes: list[str]) -> Message:
@@ -204,9 +201,9 @@ def _wait_for_claims(context: ReadOnlyContext, volumes: list[str]) -> Message:
         if (pod := context.pod(record)) is not None and hinders_recreation(context.observation, pod)
     ]
     if in_use := [pod.name for _, pod in pods if not pod.deleting]:
-        delete = commands_for(context).delete_pods(in_use)
+        delete = offers.delete_pods(context, in_use)
         text = "Kubernetes removes a PVC only after its pod is gone. Only if the service cannot continue, run:"
-        return for_person(ActionKind.END_NODES, keep, Step(text, delete), targets=in_use, command=delete)
+        return for_person(ActionKind.END_NODES, keep, Step(text, delete), targets=in_use, command=delete.command)
     if pods:
         return release_machines(context, [record for record, _ in pods]).preceded_by(keep)
     return (advise_on_obstacles(context.status.obstacles, context.namespace) or optional()).preceded_by(keep)

@@ -7,7 +7,8 @@ from collections.abc import Iterable
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.durability import may_respond_with_hung_disk
-from ccf_operator.domain.presentation.message import Step, commands_for, listed
+from ccf_operator.domain.presentation.message import Step, listed
+from ccf_operator.domain.presentation.offers import commands_for
 
 
 def check_disks(context: ReadOnlyContext, unheard: Iterable[NodeRecord]) -> list[Step]:

@@ -12,6 +12,7 @@ from ccf_operator.domain.membership.joiner_planning import service_joiners
 from ccf_operator.domain.membership.scaling import coming_joiners
 from ccf_operator.domain.nodes.records import voting_node_ids
 from ccf_operator.domain.nodes.unresponsive import unresponsive_nodes
+from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.disk_advice import check_disks
 from ccf_operator.domain.presentation.machine_advice import (
     advise_on_machines,
@@ -19,9 +20,10 @@ from ccf_operator.domain.presentation.machine_advice import (
     release_machines,
     restart_machines,
 )
-from ccf_operator.domain.presentation.message import Message, Step, commands_for, for_person, listed, optional
+from ccf_operator.domain.presentation.message import Message, Step, for_person, listed, optional
 from ccf_operator.domain.presentation.network_advice import check_node_network, check_operator_network
 from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
+from ccf_operator.domain.presentation.offers import commands_for
 from ccf_operator.domain.presentation.processor_advice import advise_on_refused_processor
 from ccf_operator.domain.quorum.node_verdict import has_failed, has_reliable_quorum
 from ccf_operator.domain.quorum.service import ServiceView, view_recorded_service
@@ -89,10 +91,9 @@ def diagnose(context: ReadOnlyContext, record: NodeRecord, cause: AbsenceCause) 
 
 
 def _request_replacement(context: ReadOnlyContext, record: NodeRecord) -> Step:
-    commands = commands_for(context)
     if context.spec.rollout.paused:
         text = f"The operator cannot replace node {record.name} while the rollout is paused. To resume it, run:"
-        return Step(text, commands.plugin("rollout resume"))
+        return Step(text, offers.rollout(context, "resume"))
     wait = tolerated_absence(context, record)
     plan = (
         _KEPT[wait] if isinstance(wait, Kept) else f"The operator replaces the node once it has been absent for {wait}."
@@ -106,7 +107,7 @@ def _request_replacement(context: ReadOnlyContext, record: NodeRecord) -> Step:
             "first, and it can no longer restore a quorum by returning."
         )
     text = f"The other nodes form a quorum. {plan} To replace node {record.name} now, run:"
-    return Step(text, commands.plugin("replace", record.name))
+    return Step(text, offers.replace_node(context, record.name))
 
 
 def _advise_during_replacement(context: ReadOnlyContext, record: NodeRecord) -> Message:
@@ -142,9 +143,9 @@ def advise_on_room(context: ReadOnlyContext) -> Message | None:
     observed = view_recorded_service(context)
     if observed.foreign_followers or not has_reliable_quorum(context, observed):
         return None  # The replies of a foreign node can be rejections.
-    delete = commands_for(context).delete_pods([record.name])
+    delete = offers.delete_pods(context, [record.name])
     stop = Step(f"Alternatively, stop node {record.name} to make room. The other nodes form a quorum:", delete)
-    return for_person(ActionKind.END_NODES, add, stop, targets=[record.name], command=delete)
+    return for_person(ActionKind.END_NODES, add, stop, targets=[record.name], command=delete.command)
 
 
 def advise_on_silent_joiners(context: ReadOnlyContext) -> Message | None:
@@ -154,10 +155,10 @@ def advise_on_silent_joiners(context: ReadOnlyContext) -> Message | None:
     if not silent:
         return None
     name = silent[0].name
-    command = commands_for(context).plugin("replace", name)
-    step = Step(f"If the network works, the new node {name} may hang. To start another one, run:", command)
+    offer = offers.replace_node(context, name)
+    step = Step(f"If the network works, the new node {name} may hang. To start another one, run:", offer)
     checks = check_operator_network(context, silent)
-    return for_person(ActionKind.FIX_NETWORK, *checks, step, targets=[name], command=command)
+    return for_person(ActionKind.FIX_NETWORK, *checks, step, targets=[name], command=offer.command)
 
 
 def advise_on_stopping_nodes(context: ReadOnlyContext) -> Message | None:

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.presentation.message import Message, Step, commands_for
+from ccf_operator.domain.presentation import offers
+from ccf_operator.domain.presentation.message import Message, Step
 from ccf_operator.domain.protection.opening_hold import nodes_to_check
 
 
@@ -14,14 +15,13 @@ def checking_nodes() -> Message:
 
 def replace_service(context: ReadOnlyContext, correction: str) -> tuple[Step, ...]:
     """Return the steps that replace an unopened service with one on new nodes. `correction` must be done first."""
-    commands, attempt = commands_for(context), context.status.attempt
+    attempt = context.status.attempt
     if attempt is None:
         return (
-            Step(f"{correction} Then delete the CCFNetwork:", commands.kubectl("delete", "ccf", context.name)),
-            Step("Create it again, and start a new service:", commands.plugin("recovery ignore")),
+            Step(f"{correction} Then delete the CCFNetwork:", offers.delete_network(context)),
+            Step("Create it again, and start a new service:", offers.ignore_after_recreation(context)),
         )
     if attempt.timeline.accepted_at is not None:  # An accepted attempt cannot be aborted.
-        pods = commands.delete_pods([record.name for record in nodes_to_check(context.status)])
+        pods = offers.delete_pods(context, [record.name for record in nodes_to_check(context.status)])
         return (Step(f"{correction} Then terminate the nodes, so that the operator starts a new attempt:", pods),)
-    restart = f"{commands.plugin('recovery abort')}\n{commands.plugin('recovery resume')}"
-    return (Step(f"{correction} Then start a new attempt:", restart),)
+    return (Step(f"{correction} Then start a new attempt:", offers.new_attempt(context)),)

@@ -15,10 +15,10 @@ from ccf_operator.domain.nodes.image_refusals import (
     joiner_refusal,
 )
 from ccf_operator.domain.observation import Observation
+from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
-    commands_for,
     for_person,
 )
 from ccf_operator.domain.rollout.fallback import describe_fallback
@@ -106,7 +106,7 @@ def _step(context: ReadOnlyContext, step: UpgradeStep | None) -> Step:
     if step.action is Action.NAME_VERSION:
         return Step(
             f"Set spec.ccfVersion to the CCF version in the image. For example, for CCF {NEWEST}, run:",
-            commands_for(context).patch(f'{{"spec":{{"ccfVersion":"{NEWEST}"}}}}'),
+            offers.change_setting(context, f'{{"spec":{{"ccfVersion":"{NEWEST}"}}}}'),
         )
     if step.action is Action.MAKE_SNAPSHOT:
         return Step(

@@ -13,9 +13,11 @@ from ccf_operator.api.reasons import Reason
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.uncreated_pods import unadmitted_nodes
 from ccf_operator.domain.phase.rules import PhaseState
+from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.admission_advice import check_admission
 from ccf_operator.domain.presentation.candidate_advice import add_slow_candidates
-from ccf_operator.domain.presentation.message import Message, Step, clock_time, commands_for, listed, optional
+from ccf_operator.domain.presentation.message import Message, Step, clock_time, listed, optional
+from ccf_operator.domain.presentation.offers import commands_for
 from ccf_operator.domain.protection.opening_hold import nodes_to_check
 from ccf_operator.domain.recovery.awaited_joiners import awaited_joiners, awaited_until
 from ccf_operator.domain.recovery.next_attempt import next_attempt_time
@@ -23,6 +25,7 @@ from ccf_operator.domain.recovery.stalled_candidates import LONG_WAIT
 from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapshots
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model import labels
+from ccf_operator.model.command_lines import ReadOnlyCommand, one_per_line
 
 _AWAITS_CANDIDATES = (Reason.FENCING, Reason.CANDIDATES, Reason.TRYING_AGAIN, Reason.BEST_IS_SILENT)
 
@@ -108,7 +111,7 @@ def _await_volume_snapshots(context: ReadOnlyContext) -> list[Step]:
         f"The deadline for the VolumeSnapshots is {clock_time(deadline)}. A recovery does not modify the surviving "
         "ledgers. To continue without the snapshots, and to take none in later recoveries, run:"
     )
-    return [Step(text, commands_for(context).patch('{"spec":{"recovery":{"snapshotBefore":null}}}'))]
+    return [Step(text, offers.skip_volume_snapshots(context, '{"spec":{"recovery":{"snapshotBefore":null}}}'))]
 
 
 def _await_joiners(context: ReadOnlyContext) -> list[Step]:
@@ -135,6 +138,6 @@ def _check_recovered_nodes(context: ReadOnlyContext, text: str) -> list[Step]:
     return [Step(f"{text} To read the logs, run:", _logs(context, nodes_to_check(context.status))), warning]
 
 
-def _logs(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> str:
+def _logs(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> ReadOnlyCommand:
     kubectl = commands_for(context).kubectl
-    return "\n".join(kubectl("logs", "--tail=20", record.name, "-c", "ccf") for record in nodes)
+    return one_per_line(kubectl("logs", "--tail=20", record.name, "-c", "ccf") for record in nodes)

@@ -14,38 +14,34 @@ from ccf_operator.domain.nodes.termination import may_be_running
 from ccf_operator.domain.nodes.uncreated_pods import unadmitted_nodes
 from ccf_operator.domain.nodes.unreported import nodes_without_pods, unreported_nodes
 from ccf_operator.domain.obstacles.tracking import obstacles_of
+from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.admission_advice import check_admission
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
-    commands_for,
     for_person,
     listed,
 )
 from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
+from ccf_operator.domain.presentation.offers import commands_for
 from ccf_operator.domain.presentation.stopped_nodes_advice import stop_and_confirm
-from ccf_operator.model.command_lines import kubectl_command
+from ccf_operator.model.command_lines import ReadOnlyCommand
 
-LIST_CONTAINERS = "crictl ps --name ccf"
+LIST_CONTAINERS = ReadOnlyCommand("crictl ps --name ccf")
 """The command that lists the running CCF containers on a Kubernetes node."""
-LIST_WITH_STAGING = "crictl ps --name 'ccf|stage'"
+LIST_WITH_STAGING = ReadOnlyCommand("crictl ps --name 'ccf|stage'")
 REPLACE_NAME = "Replace NAME with its name:"
 
 
-def taint_command(machine: str = "NAME", effect: str = "NoExecute") -> str:
-    """Return the command that declares a Kubernetes node out of service."""
-    return kubectl_command("taint", "node", machine, f"node.kubernetes.io/out-of-service=nodeshutdown:{effect}")
+def _declare_lost(context: ReadOnlyContext, condition: str) -> Step:
+    return Step(f"{condition}, delete its Node object or taint it. {REPLACE_NAME}", offers.taint(context, "NoExecute"))
 
 
-def _declare_lost(condition: str) -> Step:
-    return Step(f"{condition}, delete its Node object or taint it. {REPLACE_NAME}", taint_command())
-
-
-def _declare_terminated(condition: str) -> Step:
+def _declare_terminated(context: ReadOnlyContext, condition: str) -> Step:
     return Step(
         f"{condition}, taint the Kubernetes node to declare that the containers have terminated. Remove the taint "
         "afterwards. Replace NAME with the name of the Kubernetes node:",
-        taint_command(effect="NoSchedule"),
+        offers.taint(context, "NoSchedule"),
     )
 
 
@@ -76,7 +72,7 @@ def advise_on_machines(context: ReadOnlyContext, records: Iterable[NodeRecord]) 
         *stop_and_confirm(context, alive),
         *([restart_machines(stuck)] if stuck else ()),
         *(advise_on_unreported(context, unclear) if unclear else ()),
-        *(advise_on_gone_pods(gone) if gone else ()),
+        *(advise_on_gone_pods(context, gone) if gone else ()),
         *(_advise_on_lost_machines(context, others) if others or not unproven else ()),
         *check_admission(context, unadmitted),
     ]
@@ -104,21 +100,24 @@ def restart_machines(nodes: Sequence[NodeRecord]) -> Step:
 
 def advise_on_unreported(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> list[Step]:
     """Advise on one or more nodes whose pods no longer report whether they run."""
-    delete = commands_for(context).delete_pods(record.name for record in nodes)
+    delete = offers.delete_pods(context, (record.name for record in nodes))
     return [
         _check_containers(nodes),
         Step("Delete the pods. A working kubelet then terminates the containers and reports that it did:", delete),
-        _declare_terminated("Only if none of these containers is running and the kubelet still reports nothing"),
+        _declare_terminated(
+            context, "Only if none of these containers is running and the kubelet still reports nothing"
+        ),
     ]
 
 
-def advise_on_gone_pods(nodes: Sequence[NodeRecord]) -> list[Step]:
+def advise_on_gone_pods(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> list[Step]:
     """Advise on nodes whose pods were removed from healthy Kubernetes nodes before their termination was seen."""
     return [
         _check_containers(nodes),
         _declare_terminated(
+            context,
             "The pods no longer exist, so the kubelet will not report on them. Only if none of their containers is "
-            "running"
+            "running",
         ),
     ]
 
@@ -134,7 +133,7 @@ def advise_replacement(context: ReadOnlyContext, excluded: Sequence[NodeRecord],
         text = (
             f"The service has no quorum without node {first.name}, so a disaster recovery follows if it stops. {text}"
         )
-    step = Step(text, commands_for(context).delete_pods([first.name]))
+    step = Step(text, offers.delete_pods(context, [first.name]))
     return for_person(ActionKind.END_NODES, step, targets=[record.name for record in excluded])
 
 
@@ -150,8 +149,9 @@ def _advise_on_lost_machines(context: ReadOnlyContext, nodes: Sequence[NodeRecor
     """Explain how to declare a Kubernetes node lost, after a warning about those that are Ready."""
     running = [record for record in nodes if is_reported_running(context, record)]
     find_out = _declare_lost(
+        context,
         "Find out whether the Kubernetes nodes that host the unresponsive CCF nodes are still running. Only if one is "
-        "permanently down"
+        "permanently down",
     )
     if not running:
         return [find_out]
@@ -163,7 +163,7 @@ def _advise_on_lost_machines(context: ReadOnlyContext, nodes: Sequence[NodeRecor
         commands_for(context).kubectl("describe", "pod", *(r.name for r in running)),
     )
     if len(running) == len(nodes):
-        return [warning, _declare_lost("Only if a Kubernetes node has been powered off since that report")]
+        return [warning, _declare_lost(context, "Only if a Kubernetes node has been powered off since that report")]
     return [warning, find_out]
 
 

@@ -9,9 +9,10 @@ from collections.abc import Sequence
 
 from ccf_operator.api.governance_status import GovernanceStatus, ProposalStatus, SharesStatus
 from ccf_operator.ccf.governance.action_descriptions import THE_OPERATOR
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.message import Step
 from ccf_operator.domain.sentences import join_sentences
-from ccf_operator.model.command_lines import NetworkCommands
 
 _SHORT = 8
 """How many digits of a proposal ID appear in commands. The plugin accepts a prefix of the ID."""
@@ -50,12 +51,12 @@ def shares_so_far(shares: SharesStatus | None) -> str:
     )
 
 
-def how_to_open(commands: NetworkCommands, governance: GovernanceStatus | None, identities: str) -> list[Step]:
+def how_to_open(context: ReadOnlyContext, governance: GovernanceStatus | None, identities: str) -> list[Step]:
     """Return the steps that the members take next to open the service.
 
     `identities` is a noun phrase that describes the arguments of `transition_service_to_open`.
     """
-    ack, open_service = commands.plugin("ack"), commands.plugin("open")
+    ack, open_service = offers.govern(context, "ack"), offers.open_service(context, "open")
     action = f"transition_service_to_open with {identities}"
     propose = [
         Step("To open the service, the members run this command one after another:", open_service),
@@ -74,7 +75,7 @@ def how_to_open(commands: NetworkCommands, governance: GovernanceStatus | None, 
         if proposal.proposer == THE_OPERATOR:
             who = "To withdraw it, run this command with the key of the operator member:"
         text = f"All active members have voted, but the proposal did not pass. {who}"
-        return [*steps, Step(text, commands.plugin("withdraw", proposal.id[:_SHORT]))]
+        return [*steps, Step(text, offers.govern(context, "withdraw", proposal.id[:_SHORT]))]
     return [
         *steps,
         Step(
@@ -83,16 +84,17 @@ def how_to_open(commands: NetworkCommands, governance: GovernanceStatus | None, 
         ),
         Step(
             f"Proposal {proposal.id} must contain {action}. To vote for it directly, run:",
-            commands.plugin("vote", proposal.id[:_SHORT], "yes"),
+            offers.open_service(context, "vote", proposal.id[:_SHORT], "yes"),
         ),
     ]
 
 
-def how_to_submit_shares(commands: NetworkCommands, governance: GovernanceStatus | None) -> Step:
+def how_to_submit_shares(context: ReadOnlyContext, governance: GovernanceStatus | None) -> Step:
     """Return the step that names the members who can submit a recovery share next."""
     missing = yet_to_submit(governance)
     who = f" (not yet submitted: {_listed(missing)})" if missing else ""
-    return Step(f"Recovery members without an agent must submit their shares{who}:", commands.plugin("submit-share"))
+    submit = offers.open_service(context, "submit-share")
+    return Step(f"Recovery members without an agent must submit their shares{who}:", submit)
 
 
 def yet_to_submit(governance: GovernanceStatus | None) -> list[str]:

@@ -2,6 +2,7 @@
 
 A message also carries the `RequiredAction`, which is the same advice as data for programs. This module decides the
 layout: sentences are joined by a space, each step starts a new line, and each command stands alone on its own line.
+A warning precedes a command that can lose data, and a note follows one that cannot.
 """
 
 from __future__ import annotations
@@ -14,8 +15,11 @@ from typing import NamedTuple
 from ccf_operator.api.decision import Action
 from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.presentation import offers
+from ccf_operator.domain.presentation.consequence import Consequence, Harmful, Harmless, safe_steps
+from ccf_operator.domain.presentation.offers import Offer
 from ccf_operator.domain.sentences import join_sentences
-from ccf_operator.model.command_lines import NetworkCommands
+from ccf_operator.model.command_lines import ReadOnlyCommand
 
 WITHOUT_PLUGIN = "Without the plugin, run:"
 
@@ -24,17 +28,49 @@ WITHOUT_PLUGIN = "Without the plugin, run:"
 class Step:
     """One instruction in complete sentences, and the command that carries it out.
 
-    If there is a command, the text ends with a colon. `command` may hold several commands, one on each line.
+    If there is a command, the text ends with a colon.
     """
 
     text: str
-    command: str | None = None
-    without_plugin: str | None = None
-    """The plain kubectl command that creates the same CCFRecoveryDecision as the `kubectl ccf` command."""
+    offer: ReadOnlyCommand | Offer | None = None
+
+    @property
+    def command(self) -> str | None:
+        """The command, or several commands with one on each line."""
+        return self.offer.command if isinstance(self.offer, Offer) else self.offer
+
+    @property
+    def without_plugin(self) -> str | None:
+        """The plain kubectl command that creates the same CCFRecoveryDecision as the `kubectl ccf` command."""
+        return self.offer.without_plugin if isinstance(self.offer, Offer) else None
+
+    @property
+    def consequence(self) -> Consequence | None:
+        """What the command can lose, or None if the step changes nothing."""
+        return self.offer.consequence if isinstance(self.offer, Offer) else None
 
     def __str__(self) -> str:
-        alternative = f"{WITHOUT_PLUGIN}\n{self.without_plugin}" if self.without_plugin else None
-        return "\n".join(filter(None, (self.text, self.command, alternative)))
+        return lay_out([self])
+
+
+def lay_out(steps: Sequence[Step]) -> str:
+    """Return the steps as lines of text. What loses nothing precedes the first command that can lose something."""
+    first = safe_steps(step.consequence for step in steps)
+    lines: list[str | None] = []
+    previous: Consequence | None = None
+    for step in steps:
+        consequence = step.consequence
+        if isinstance(consequence, Harmful):
+            lines += [text for text in first if text not in lines]
+            if consequence != previous:  # Adjacent commands share one warning.
+                lines.append(str(consequence))
+        lines += [step.text, step.command]
+        if isinstance(consequence, Harmless):
+            lines.append(consequence.note)
+        if step.without_plugin:
+            lines += [WITHOUT_PLUGIN, step.without_plugin]
+        previous = consequence or previous
+    return "\n".join(filter(None, lines))
 
 
 @dataclass(frozen=True)
@@ -48,7 +84,7 @@ class Message:
     @property
     def next_step(self) -> str:
         """The text of `status.nextStep`."""
-        return "\n".join(map(str, self.steps))
+        return lay_out(self.steps)
 
     def __str__(self) -> str:
         return with_next_step(self.problem, self.next_step)
@@ -97,18 +133,11 @@ def clock_time(moment: datetime) -> str:
     return f"{moment:%H:%M:%S} UTC"
 
 
-def commands_for(context: ReadOnlyContext) -> NetworkCommands:
-    """Return the command builder for the network."""
-    return NetworkCommands(context.name, context.namespace)
-
-
 def decision_step(
     context: ReadOnlyContext, text: str, action: Action, token: str, *, volume: str | None = None
 ) -> Step:
     """Return a step that creates a CCFRecoveryDecision, with the plugin or without it."""
-    commands = commands_for(context)
-    plugin = commands.plugin(f"recovery {action.lower()}", *(("--volume", volume) if volume is not None else ()))
-    return Step(text, plugin, commands.decide(action, token, volume=volume))
+    return Step(text, offers.decision(context, action, token, volume=volume))
 
 
 def optional(*steps: Step) -> Message:

@@ -16,7 +16,7 @@ from ccf_operator.domain.nodes.published_names import suffixes_in_use
 from ccf_operator.domain.observation import Observation, OperatorView, Resolution
 from ccf_operator.domain.presentation.message import Step
 from ccf_operator.model import names
-from ccf_operator.model.command_lines import kubectl_command
+from ccf_operator.model.command_lines import ReadOnlyCommand, kubectl_command
 
 
 def check_operator_network(context: ReadOnlyContext, silent: Collection[NodeRecord]) -> list[Step]:
@@ -119,17 +119,17 @@ def _check_operator_policies(operator: OperatorView) -> Step:
     )
 
 
-def _connect(operator: OperatorView, address: str) -> str:
+def _connect(operator: OperatorView, address: str) -> ReadOnlyCommand:
     pod = operator.pod or "OPERATOR-POD"
     python = kubectl_command("exec", pod, "--", "python3", "-c", namespace=operator.namespace)
     connect = f"import socket; socket.create_connection(('{address}', {names.OPERATOR_PORT}), 3)"
-    return f'{python} "{connect}"'
+    return ReadOnlyCommand(f'{python} "{connect}"')
 
 
-def _policies(namespace: str) -> str:
+def _policies(namespace: str) -> ReadOnlyCommand:
     return kubectl_command("get", "networkpolicy", "-n", namespace)
 
 
-def _endpoints(observation: Observation) -> str:
+def _endpoints(observation: Observation) -> ReadOnlyCommand:
     selector = f"kubernetes.io/service-name={names.nodes_service(observation.name)}"
     return kubectl_command("get", "endpointslices", "-l", selector, "-o", "wide", namespace=observation.namespace)

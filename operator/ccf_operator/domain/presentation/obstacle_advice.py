@@ -4,14 +4,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
-from functools import partial
+from dataclasses import dataclass, replace
 
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource
+from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.message import (
     Step,
 )
-from ccf_operator.model.command_lines import kubectl_command
+from ccf_operator.domain.presentation.offers import Offer
+from ccf_operator.model.command_lines import ReadingVerb, ReadOnlyCommand, kubectl_command, one_per_line
 
 _NAME_PATTERNS = {
     "webhook": re.compile(r"""webhook ["'`]([^"'`\s]+)["'`]"""),
@@ -37,12 +38,12 @@ class Advice:
     reason: ObstacleReason
     means: str
     do: str
-    command: str | None = None
+    offer: ReadOnlyCommand | Offer | None = None
 
     @property
     def step(self) -> Step:
         """The advice with its placeholders."""
-        return Step(self.do, self.command)
+        return Step(self.do, self.offer)
 
 
 _API, _STORAGE, _SCHEDULER, _KUBELET, _CCF, _NETWORK = (
@@ -54,7 +55,10 @@ _API, _STORAGE, _SCHEDULER, _KUBELET, _CCF, _NETWORK = (
     ObstacleSource.NETWORK,
 )
 
-_in_namespace = partial(kubectl_command, namespace="{namespace}")
+
+def _in_namespace(verb: ReadingVerb, *words: str) -> ReadOnlyCommand:
+    return kubectl_command(verb, *words, namespace="{namespace}")
+
 
 LIST_WEBHOOKS = kubectl_command("get", "validatingwebhookconfigurations,mutatingwebhookconfigurations", "-o", "wide")
 
@@ -295,7 +299,7 @@ ADVICE: tuple[Advice, ...] = (
         ObstacleReason.CORDONED,
         "The Kubernetes node that has the pod's volume is cordoned.",
         "If the Kubernetes node is being drained, wait until that maintenance is over. Otherwise, uncordon it:",
-        kubectl_command("uncordon", "{machine}"),
+        offers.uncordon("{machine}"),
     ),
     Advice(
         _KUBELET,
@@ -450,7 +454,7 @@ ADVICE: tuple[Advice, ...] = (
         "`spec.pods.runAsUser` was changed, but only the previous user can read the files on the volumes. Pods keep "
         "running as the previous user.",
         "Set spec.pods.runAsUser to the value of status.runAsUser:",
-        _in_namespace("edit", "{kind}", "{name}"),
+        offers.edit("{namespace}", "{kind}", "{name}"),
     ),
     Advice(
         _STORAGE,
@@ -459,7 +463,7 @@ ADVICE: tuple[Advice, ...] = (
         "files on the volumes.",
         "Correct the user ID range of the namespace. Otherwise, set spec.pods.userAssignment to Fixed, and "
         "spec.pods.runAsUser to the value of status.runAsUser if it has one:",
-        _in_namespace("edit", "{kind}", "{name}"),
+        offers.edit("{namespace}", "{kind}", "{name}"),
     ),
     Advice(
         _STORAGE,
@@ -508,21 +512,21 @@ ADVICE: tuple[Advice, ...] = (
         "A node's container is running, but connections to it are refused. The node is still starting, it listens on "
         "IPv4 only, or a NetworkPolicy rejects the connection.",
         "Check the node's log and the NetworkPolicies that apply to it:",
-        f"{_LOGS}\n{_POLICIES}",
+        one_per_line((_LOGS, _POLICIES)),
     ),
     Advice(
         _NETWORK,
         ObstacleReason.NO_REPLY,
         "A node accepts connections but does not reply. Its process hangs, is frozen, or is overloaded.",
         "Check the node's log and its resource usage:",
-        "\n".join((_LOGS, _in_namespace("top", "pod", "{name}"))),
+        one_per_line((_LOGS, _in_namespace("top", "pod", "{name}"))),
     ),
     Advice(
         _NETWORK,
         ObstacleReason.UNREACHABLE,
         "The operator has no route to a running node, or a firewall rejects the connection.",
         "Check the pod network on the Kubernetes nodes of the operator and of pod {name}:",
-        "\n".join((_in_namespace("get", "pod", "{name}", "-o", "wide"), _POLICIES)),
+        one_per_line((_in_namespace("get", "pod", "{name}", "-o", "wide"), _POLICIES)),
     ),
     Advice(
         _NETWORK,
@@ -635,7 +639,12 @@ def step_for(obstacle: Obstacle, namespace: str) -> Step:
         return Step(f"Make the image of sidecar {obstacle.culprit} available, or correct spec.pods.sidecars.")
     template = _BY_KIND.get((obstacle.source, obstacle.reason)) or _DEFAULT_ADVICE[obstacle.source]
     values = _placeholder_values(obstacle, namespace)
-    return Step(template.text.format(**values), template.command and template.command.format(**values).rstrip())
+    text, offer = template.text.format(**values), template.offer
+    if offer is None:
+        return Step(text)
+    if isinstance(offer, Offer):
+        return Step(text, replace(offer, command=offer.command.format(**values)))
+    return Step(text, ReadOnlyCommand(offer.format(**values).rstrip()))
 
 
 def _placeholder_values(one: Obstacle, namespace: str) -> dict[str, str]:

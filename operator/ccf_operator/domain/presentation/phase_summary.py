@@ -26,6 +26,7 @@ from ccf_operator.domain.presentation import (
     creation_summary,
     hold_summary,
     image_summary,
+    offers,
     platform_summary,
     recovered_summary,
     recovery_summary,
@@ -42,7 +43,6 @@ from ccf_operator.domain.presentation.machine_advice import is_stuck_terminating
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
-    commands_for,
     for_person,
 )
 from ccf_operator.domain.presentation.network_advice import check_isolated_operator
@@ -241,11 +241,8 @@ def _deleted(context: ReadOnlyContext, deletion: Deletion | None) -> Message:
     held = sorted(pods_holding_claims(context.observation))
     if not held:
         return add_deletion_advice(message, deletion)
-    patch = '{"metadata":{"finalizers":null}}'
-    kubectl, helpers = commands_for(context).kubectl, helpers_holding_claims(context.observation)
-    nodes = [name for name in held if name not in helpers]
-    commands = [kubectl("patch", "pod", *nodes, "--type", "merge", "-p", patch)] if nodes else []
-    release = "\n".join([*commands, kubectl("delete", "pod", *helpers)] if helpers else commands)
+    helpers = helpers_holding_claims(context.observation)
+    release = offers.discard_ledgers(context, [name for name in held if name not in helpers], helpers)
     discard = Step("To delete the pods without keeping the ledgers, which cannot be undone, run:", release)
     return message.with_advice(for_person(ActionKind.KEEP_VOLUMES, Step(deletion.remedy), discard))
 

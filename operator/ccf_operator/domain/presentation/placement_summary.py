@@ -8,7 +8,8 @@ from ccf_operator.api.confidential import FIXED_ZONE
 from ccf_operator.api.placement_status import FailureDomain
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.placement.outlook import Outlook, domains_needed, is_required, lost_zones, placement_outlook
-from ccf_operator.domain.presentation.message import ConditionState, Message, Step, commands_for
+from ccf_operator.domain.presentation import offers
+from ccf_operator.domain.presentation.message import ConditionState, Message, Step
 from ccf_operator.domain.rollout.rebalancing import is_rebalancing_wanted
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.labels import ZONE
@@ -71,7 +72,7 @@ def _describe(context: ReadOnlyContext, outlook: Outlook, domain: FailureDomain)
 
 
 def _advise(context: ReadOnlyContext, outlook: Outlook) -> tuple[PlacementReason, Step]:
-    placement, commands = context.status.placement, commands_for(context)
+    placement = context.status.placement
     needed = domains_needed(context.spec.nodes)
     if needed is None:
         return PlacementReason.TOO_FEW_NODES, Step("To survive a failure, set spec.nodes to 3 or more.")
@@ -81,13 +82,13 @@ def _advise(context: ReadOnlyContext, outlook: Outlook) -> tuple[PlacementReason
         return _advise_on_cluster(context, outlook, needed)
     if placement.move is None and placement.failure is not None:
         text = join_sentences("Rebalancing failed.", placement.failure.message)
-        return PlacementReason.REBALANCE_FAILED, Step(f"{text} To retry, run:", commands.plugin("rollout rebalance"))
+        return PlacementReason.REBALANCE_FAILED, Step(f"{text} To retry, run:", offers.rollout(context, "rebalance"))
     if placement.move is None and not is_rebalancing_wanted(context.spec, placement):
         text = "A better placement is possible. To replace nodes one at a time, run:"
-        return PlacementReason.REBALANCE_POSSIBLE, Step(text, commands.plugin("rollout rebalance"))
+        return PlacementReason.REBALANCE_POSSIBLE, Step(text, offers.rollout(context, "rebalance"))
     if context.spec.rollout.paused:
         text = "A better placement is possible, but the rollout is paused. To resume it, run:"
-        return PlacementReason.REBALANCE_POSSIBLE, Step(text, commands.plugin("rollout resume"))
+        return PlacementReason.REBALANCE_POSSIBLE, Step(text, offers.rollout(context, "resume"))
     if placement.move is None:
         return PlacementReason.REBALANCING, Step("The operator moves a node when no other change is in progress.")
     return PlacementReason.REBALANCING, Step(f"The operator is replacing node {placement.move.node}.")

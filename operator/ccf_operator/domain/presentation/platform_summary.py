@@ -9,8 +9,9 @@ from ccf_operator.api.node_status import NodePlatform, NodeRecord
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.hold_summary import replace_service
-from ccf_operator.domain.presentation.message import ConditionState, Message, Step, commands_for, for_person, listed
+from ccf_operator.domain.presentation.message import ConditionState, Message, Step, for_person, listed
 from ccf_operator.domain.protection.opening_hold import nodes_to_check
 from ccf_operator.domain.protection.platform import nodes_not_on_snp, requires_snp, snp_settings
 from ccf_operator.domain.sentences import join_sentences
@@ -53,8 +54,7 @@ def platform_mismatch(context: ReadOnlyContext) -> Message:
     """Return the message for a new or recovered service whose nodes do not report SEV-SNP as the spec requires."""
     spec, nodes = context.spec, nodes_not_on_snp(nodes_to_check(context.status), context.now)
     if spec.is_confidential:
-        patch = commands_for(context).patch('{"spec":{"confidential":{"allowVirtual":true}}}')
-        accept = Step("To continue without any protection instead, run:", patch)
+        accept = Step("To continue without any protection instead, run:", offers.allow_virtual(context))
     else:
         accept = Step(f"To continue without any protection instead, remove {' and '.join(snp_settings(spec))}.")
     steps = replace_service(context, "Correct the spec or the cluster, so that the pods get the SEV-SNP device.")

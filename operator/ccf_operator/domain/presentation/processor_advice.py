@@ -11,7 +11,8 @@ from ccf_operator.ccf.attestation_log import Attested, attested_in
 from ccf_operator.ccf.governance.actions import set_snp_minimum_tcb
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.known_to_primary import log_with_refused_tcb, unregistered_joiners
-from ccf_operator.domain.presentation.message import Message, Step, commands_for, for_members
+from ccf_operator.domain.presentation import offers
+from ccf_operator.domain.presentation.message import Message, Step, for_members
 
 _INSTRUCTIONS = (
     "The join policy has no minimum TCB for a new node's CPU model, or the node's firmware is below that minimum. "
@@ -34,9 +35,9 @@ def _ask_for_minimum(context: ReadOnlyContext, attested: Attested | AttestedCode
     if attested is None or attested.snp_cpuid is None or attested.snp_tcb is None:
         return for_members(ActionKind.ALLOW_CODE, Step(_INSTRUCTIONS))
     action = set_snp_minimum_tcb(attested.snp_cpuid, attested.snp_tcb)
-    propose = commands_for(context).propose({"actions": [action]}, "allow-processor.json")
+    propose = offers.propose(context, {"actions": [action]}, "allow-processor.json")
     text = (
         f"{_INSTRUCTIONS} The node logged CPUID {attested.snp_cpuid} and TCB {attested.snp_tcb}. This TCB would "
         "replace any higher minimum, so check it against AMD's security bulletins. If you trust it, propose it:"
     )
-    return for_members(ActionKind.ALLOW_CODE, Step(text, propose), command=propose)
+    return for_members(ActionKind.ALLOW_CODE, Step(text, propose), command=propose.command)

@@ -15,6 +15,7 @@ from ccf_operator.domain.membership.joiner_planning import backoff_end
 from ccf_operator.domain.nodes.liveness import is_running_unheard
 from ccf_operator.domain.nodes.termination import may_be_running
 from ccf_operator.domain.nodes.unreported import unreported_nodes
+from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.machine_advice import advise_on_machines, release_machines
 from ccf_operator.domain.presentation.member_instructions import (
     how_to_open,
@@ -26,7 +27,6 @@ from ccf_operator.domain.presentation.message import (
     Message,
     Step,
     clock_time,
-    commands_for,
     decision_step,
     for_members,
     for_person,
@@ -127,19 +127,15 @@ def _advise_on_hung_nodes(context: ReadOnlyContext) -> Message:
 def _advise_termination(context: ReadOnlyContext, living: list[NodeRecord], gone: list[NodeRecord]) -> Message:
     """Advise deleting the pods of the `living` nodes. Those in `gone` have no pod left to delete."""
     pods = [record.name for record in living if record not in gone]
-    delete = commands_for(context).delete_pods(pods) if pods else None
+    delete = offers.delete_pods(context, pods) if pods else None
     unheard = [record for record in living if is_running_unheard(context, record)]
     condition = "Only if the network works and the nodes hang" if unheard else "If no primary is elected"
-    stop = [
-        Step(
-            f"{condition}, terminate the nodes. The operator then starts a new attempt{':' if delete else '.'}", delete
-        ),
-        *(advise_on_machines(context, gone) if gone else ()),
-    ]
+    text = f"{condition}, terminate the nodes. The operator then starts a new attempt{':' if delete else '.'}"
+    stop = [Step(text, delete), *(advise_on_machines(context, gone) if gone else ())]
     if unheard:
         checks = check_operator_network(context, unheard)
         return for_person(ActionKind.FIX_NETWORK, *checks, *stop, targets=[record.name for record in unheard])
-    return for_person(ActionKind.END_NODES, *stop, targets=[record.name for record in living], command=delete)
+    return for_person(ActionKind.END_NODES, *stop, targets=[record.name for record in living], command=stop[0].command)
 
 
 def _offer_replay(context: ReadOnlyContext, message: Message) -> Message:
@@ -189,17 +185,18 @@ def _describe_missing_nodes(context: ReadOnlyContext, awaited: AwaitedStep) -> I
 
 
 def _describe_awaited_step(context: ReadOnlyContext, service: ServiceView, awaited: AwaitedStep) -> Message:
-    commands, governance = commands_for(context), context.status.governance
+    governance = context.status.governance
     primary = f"{service.primary}.{names.nodes_service(context.name)}.{context.namespace}"
-    submit = commands.plugin("submit-share")
+    submit = offers.open_service(context, "submit-share")
     match awaited:
         case AwaitedStep.ACCEPT_SERVICE:
             identities = (
                 "next_service_identity set to the certificate from /node/network and previous_service_identity set to "
                 f"the certificate from /node/service/previous_identity, both read from {primary}"
             )
+            open_service = offers.open_service(context, "open")
             steps = [
-                *how_to_open(commands, governance, identities),
+                *how_to_open(context, governance, identities),
                 Step("After the proposal passes, recovery members without an agent must submit their shares:", submit),
             ]
             return (
@@ -208,11 +205,11 @@ def _describe_awaited_step(context: ReadOnlyContext, service: ServiceView, await
                     "service. There is no time limit."
                 )
                 .with_details(*describe_backups(restored_backups(context.status)), proposals_so_far(governance))
-                .with_advice(for_members(ActionKind.ACCEPT_SERVICE, *steps, command=commands.plugin("open")))
+                .with_advice(for_members(ActionKind.ACCEPT_SERVICE, *steps, command=open_service.command))
             )
         case AwaitedStep.RECOVERY_SHARES:
             steps = [
-                how_to_submit_shares(commands, governance),
+                how_to_submit_shares(context, governance),
                 Step(f"The shares go to the primary, {primary}. If the primary changes, submit them again."),
             ]
             return (
@@ -220,7 +217,7 @@ def _describe_awaited_step(context: ReadOnlyContext, service: ServiceView, await
                     "The members have accepted the recovered service. It needs recovery shares to decrypt its ledger."
                 )
                 .with_details(shares_so_far(governance.shares if governance is not None else None))
-                .with_advice(for_members(ActionKind.SUBMIT_SHARES, *steps, command=submit))
+                .with_advice(for_members(ActionKind.SUBMIT_SHARES, *steps, command=submit.command))
             )
         case AwaitedStep.DECRYPTING:
             progress = decryption_progress(service)

@@ -16,7 +16,9 @@ from ccf_operator.domain.nodes.operator_isolation import is_isolated
 from ccf_operator.domain.nodes.termination import may_be_running, may_have_run_unseen
 from ccf_operator.domain.nodes.uncreated_pods import unadmitted_nodes
 from ccf_operator.domain.obstacles.tracking import obstacles_of, shorten
+from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.admission_advice import check_admission
+from ccf_operator.domain.presentation.consequences import WAIT
 from ccf_operator.domain.presentation.machine_advice import (
     advise_on_gone_pods,
     advise_on_machines,
@@ -28,7 +30,6 @@ from ccf_operator.domain.presentation.message import (
     Message,
     Step,
     clock_time,
-    commands_for,
     decision_step,
     for_decision,
     for_person,
@@ -77,7 +78,8 @@ def awaiting_volume_snapshots(context: ReadOnlyContext, overdue: Sequence[str]) 
     )
     if not overdue:
         return message
-    skip = commands_for(context).patch('{"spec": {"recovery": {"snapshotBefore": {"policy": "BestEffort"}}}}')
+    patch = '{"spec": {"recovery": {"snapshotBefore": {"policy": "BestEffort"}}}}'
+    skip = offers.skip_volume_snapshots(context, patch)
     return message.with_advice(
         for_person(
             ActionKind.FIX_INPUTS,
@@ -86,7 +88,7 @@ def awaiting_volume_snapshots(context: ReadOnlyContext, overdue: Sequence[str]) 
             ),
             Step("A recovery does not modify the surviving ledgers. To continue without the snapshots, run:", skip),
             targets=[f"VolumeSnapshot {name}" for name in overdue],
-            command=skip,
+            command=skip.command,
         )
     )
 
@@ -169,20 +171,15 @@ def advise_on_doubt(context: ReadOnlyContext) -> Message:
         "start a new attempt. To abort, run:",
     )
     gone = unreported.nodes_without_pods(context, nodes)
-    return for_decision(Action.ABORT, abort, *(advise_on_gone_pods(gone) if gone else ()))
+    return for_decision(Action.ABORT, abort, *(advise_on_gone_pods(context, gone) if gone else ()))
 
 
 def advise_on_two_services(context: ReadOnlyContext) -> Message:
     """Offer the choice between the recovered service and the old one, which has returned."""
-    loss = join_sentences(
-        "If you keep the recovered service, you accept the following loss.", *context.attempt.possible_loss
-    )
-    keep_recovered = f"{loss} To keep the recovered service, run:"
     return for_decision(
         Action.APPROVE,
-        Step("Find out which of the two services clients have used since the recovery began."),
-        _approve(context, keep_recovered),
-        _abort(context, "To keep the old service and lose everything that the recovered one may have committed, run:"),
+        _approve(context, "To keep the recovered service, run:"),
+        _abort(context, "To keep the old service, run:"),
     )
 
 
@@ -201,16 +198,12 @@ def _offer_decisions(context: ReadOnlyContext) -> Message:
         case Reason.APPROVAL_REQUIRED if not context.attempt.possible_loss:
             return for_decision(Action.APPROVE, _approve(context, "To approve the recovery, run:"))
         case Reason.APPROVAL_REQUIRED:
-            step = _approve(context, "To recover anyway and lose the transactions that may be missing, run:")
+            step = _approve(context, "To recover anyway, run:")
             if has_read_every_ledger(context.status):
                 return for_decision(Action.APPROVE, Step(EVERY_LEDGER_READ), step)
             return for_decision(Action.APPROVE, *_repair_and_wait(context), step)
         case Reason.MAY_HAVE_OPENED:
-            step = _approve(
-                context,
-                "If the service from the earlier attempt was never used, or you accept losing everything that it "
-                "committed, run:",
-            )
+            step = _approve(context, "If that service was never used, or you accept this loss, run:")
             return for_decision(Action.APPROVE, *_repair_and_wait(context), step)
         case _:
             return for_decision(
@@ -220,7 +213,7 @@ def _offer_decisions(context: ReadOnlyContext) -> Message:
 
 def _repair_and_wait(context: ReadOnlyContext) -> list[Step]:
     attempt = context.attempt
-    wait = Step("The operator checks again automatically, and you lose no data by waiting.")
+    wait = Step(WAIT)
     names = {name for one in attempt.candidates for name in (one.volume, one.node) if name is not None}
     if obstacles := obstacles_of(context.status.obstacles, names):
         return [step_for(obstacles[0], context.namespace), wait]

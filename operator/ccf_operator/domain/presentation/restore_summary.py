@@ -22,11 +22,11 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.modes import source_result
 from ccf_operator.domain.observation import FINAL_PHASES, PodView, scanner_name
 from ccf_operator.domain.obstacles.tracking import obstacles_of
+from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.machine_advice import LIST_CONTAINERS
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
-    commands_for,
     decision_step,
     for_decision,
     for_person,
@@ -76,7 +76,7 @@ def status_outdated(context: ReadOnlyContext) -> Message:
     outdated, found = context.status.outdated, context.status.orphaned_volumes
     restore = Step(
         "If you have a newer copy of the status, restore it. The operator then continues from that copy:",
-        commands_for(context).kubectl("replace", "--subresource=status", "-f", "FILE"),
+        offers.restore_status(context),
     )
     otherwise = _advise_on_volumes(context, found) if found is not None else _advise_on_pods(context)
     advice = for_person(ActionKind.RESTORE_STATUS, restore)
@@ -139,7 +139,7 @@ def describe_volumes(found: OrphanedVolumes) -> str:
 def _terminate_pods(context: ReadOnlyContext, running: list[str]) -> Message:
     unreported = [name for name in running if _is_never_reported(context.observation.pods, name)]
     reported = [name for name in running if name not in unreported]
-    delete = commands_for(context).delete_pods(reported) if reported else None
+    delete = offers.delete_pods(context, reported) if reported else None
     steps = []
     if runs_without_status(context) or context.status.outdated is not None:
         wait = (
@@ -151,7 +151,7 @@ def _terminate_pods(context: ReadOnlyContext, running: list[str]) -> Message:
         steps.append(Step("Delete the pods that may still be running:", delete))
     steps += [step for name in unreported for step in _release_pod(context, name)]
     steps.append(Step("The operator reads the volumes after the pods are gone."))
-    return for_person(ActionKind.END_NODES, *steps, targets=running, command=delete)
+    return for_person(ActionKind.END_NODES, *steps, targets=running, command=delete.command if delete else None)
 
 
 def _is_never_reported(pods: Mapping[str, PodView], name: str) -> bool:
@@ -163,7 +163,6 @@ def _is_never_reported(pods: Mapping[str, PodView], name: str) -> bool:
 def _release_pod(context: ReadOnlyContext, name: str) -> list[Step]:
     machine = context.observation.pods[name].machine
     where = f"Kubernetes node {machine}" if machine else "its Kubernetes node"
-    patch = '[{"op":"remove","path":"/metadata/finalizers"}]'
     return [
         Step(
             f"Pod {name} has finished, but the kubelet has not reported whether its container ever ran. To check, run "
@@ -172,7 +171,7 @@ def _release_pod(context: ReadOnlyContext, name: str) -> list[Step]:
         ),
         Step(
             "Only if none of its containers is running, remove the pod's finalizers:",
-            commands_for(context).kubectl("patch", "pod", name, "--type", "json", "-p", patch),
+            offers.forget_pod(context, name),
         ),
     ]
 

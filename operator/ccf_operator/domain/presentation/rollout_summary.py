@@ -11,10 +11,10 @@ from ccf_operator.ccf.governance.actions import add_snp_host_data, add_snp_measu
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.image_versions import refused_return
+from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
-    commands_for,
     for_members,
     for_person,
 )
@@ -61,9 +61,9 @@ def advise_on_rollout(context: ReadOnlyContext) -> Message | None:
             return advice
         instructions, action = _action_that_allows(context)
         text = f"The members must allow the code in image {rollout.to.image}. {instructions}"
-        propose = commands_for(context).propose({"actions": [action]}, "allow-code.json") if action else None
+        propose = offers.propose(context, {"actions": [action]}, "allow-code.json") if action else None
         step = Step(f"{text} If you trust that value, propose it:", propose) if propose else Step(text)
-        return for_members(ActionKind.ALLOW_CODE, step, command=propose)
+        return for_members(ActionKind.ALLOW_CODE, step, command=step.command)
     return None
 
 
@@ -103,13 +103,12 @@ def _advise_on_pending_pod(context: ReadOnlyContext, rollout: RolloutStatus) -> 
     steps = [Step(f"{fix} The rollout then continues automatically.")]
     has_previous = not rollout.rollback and not rollout.previous.is_same(rollout.to)
     if has_previous and refused_return(context.status, rollout.previous.image) is None:
-        steps.append(Step("To roll back instead, run:", commands_for(context).plugin("rollout abort")))
+        steps.append(Step("To roll back instead, run:", offers.rollout(context, "abort")))
     return for_person(ActionKind.END_ROLLOUT, *steps, command=steps[-1].command)
 
 
 def _advise_on_failure(context: ReadOnlyContext, rollout: RolloutStatus) -> Message:
-    commands = commands_for(context)
-    retry = Step("To retry the rollout, run:", commands.plugin("rollout resume"))
+    retry = Step("To retry the rollout, run:", offers.rollout(context, "resume"))
     runs_the_same = (rollout.previous.image, rollout.previous.command) == (rollout.to.image, rollout.to.command)
     if runs_the_same and context.status.current_revision is None:
         return for_person(ActionKind.END_ROLLOUT, Step("Correct the spec, or revert its last change."), retry)
@@ -119,9 +118,9 @@ def _advise_on_failure(context: ReadOnlyContext, rollout: RolloutStatus) -> Mess
             "can no longer join."
         )
         return for_person(ActionKind.END_ROLLOUT, Step(text), retry)
-    abort = commands.plugin("rollout abort")
+    abort = offers.rollout(context, "abort")
     previous = f"image {rollout.previous.image}"
     if rollout.from_storage_class and rollout.previous.is_same(rollout.to):
         previous = f"storage class {rollout.from_storage_class}"
     roll_back = Step(f"Correct the spec, or abort the rollout to roll back to {previous}:", abort)
-    return for_person(ActionKind.END_ROLLOUT, roll_back, retry, command=abort)
+    return for_person(ActionKind.END_ROLLOUT, roll_back, retry, command=abort.command)

@@ -17,6 +17,7 @@ from ccf_operator.domain.membership.trust_objections import trust_objection
 from ccf_operator.domain.nodes.unexpected_answers import overdue_answers
 from ccf_operator.domain.nodes.unreported import describe_excluded, excluded_from_service
 from ccf_operator.domain.obstacles.tracking import obstacles_of
+from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.failed_nodes_advice import (
     advise_on_room,
     advise_on_silent_joiners,
@@ -27,7 +28,6 @@ from ccf_operator.domain.presentation.machine_advice import advise_replacement
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
-    commands_for,
     decision_step,
     for_decision,
     for_members,
@@ -35,6 +35,7 @@ from ccf_operator.domain.presentation.message import (
     listed,
 )
 from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
+from ccf_operator.domain.presentation.offers import commands_for
 from ccf_operator.domain.presentation.processor_advice import advise_on_refused_processor
 from ccf_operator.domain.presentation.rollout_summary import advise_on_rollout, describe_rollout
 from ccf_operator.domain.presentation.silent_nodes_advice import (
@@ -49,7 +50,6 @@ from ccf_operator.domain.presentation.stuck_quorum_advice import advise_on_stuck
 from ccf_operator.domain.presentation.volume_summary import advise_on_backfills, describe_backfills
 from ccf_operator.domain.quorum.service import ServiceView, unrecorded_nodes
 from ccf_operator.model import labels
-from ccf_operator.model.command_lines import NetworkCommands
 from ccf_operator.model.plurals import counted
 
 
@@ -118,7 +118,7 @@ def quorum_suspected(context: ReadOnlyContext, service: ServiceView) -> Message:
 
 
 def recovery_disabled(context: ReadOnlyContext) -> Message:
-    enable = commands_for(context).patch('{"spec":{"recovery":{"mode":"Automatic"}}}')
+    enable = offers.recover_automatically(context)
     message = Message("The quorum is permanently lost, and spec.recovery.mode is Disabled.")
     return message.with_details(context.status.quorum.message).with_advice(
         for_decision(
@@ -165,9 +165,9 @@ def _free_claims(context: ReadOnlyContext) -> Message:
     if (advice := advise_on_obstacles(about_namespace, context.namespace)) is not None:
         return advice
     if pods := in_the_way(context):
-        delete = commands.delete_pods(pods)
+        delete = offers.delete_pods(context, pods)
         step = Step("Delete the pods that still use the PVCs, so that the operator can recreate the PVCs:", delete)
-        return for_person(ActionKind.END_NODES, step, targets=pods, command=delete)
+        return for_person(ActionKind.END_NODES, step, targets=pods, command=delete.command)
     step = Step(
         "Wait while the operator recreates the PVCs and reads their volumes. Bring back any other missing volumes. To "
         "see the PVCs, run:",
@@ -181,21 +181,21 @@ def ask_to_remove_rows(context: ReadOnlyContext, membership: MembershipChanges) 
     own, rows = context.status.operator_member, rows_for_members(membership.abandoned)
     if not rows or membership.waiting or (own is not None and own.usable):
         return None
-    trust = commands_for(context).plugin("trust")
+    trust = offers.govern(context, "trust")
     step = Step(
         f"The node table has {counted(len(rows), 'Pending row')} for nodes that terminated before they were trusted. "
         "This is not urgent. To clean up the table, each member runs:",
         trust,
     )
-    return for_members(ActionKind.TRUST_OR_REMOVE_NODES, step, targets=rows, command=trust)
+    return for_members(ActionKind.TRUST_OR_REMOVE_NODES, step, targets=rows, command=trust.command)
 
 
 def _ask_members(context: ReadOnlyContext, membership: MembershipChanges) -> Message | None:
     """Ask the members to trust or remove nodes. If the operator member proposes that, ask only for missing votes."""
-    own, commands = context.status.operator_member, commands_for(context)
+    own = context.status.operator_member
     if own is not None and own.usable:
         if own.proposal is not None:
-            return _ask_for_votes(commands, own.proposal)
+            return _ask_for_votes(context, own.proposal)
         if not _are_proposals_unreadable(context):
             return None
     actions = [
@@ -205,13 +205,13 @@ def _ask_members(context: ReadOnlyContext, membership: MembershipChanges) -> Mes
     if not actions:
         return None
     what = "these actions in one proposal" if len(actions) > 1 else "this action"
-    trust = commands.plugin("trust") if membership.trust or membership.ended or membership.replaced else None
+    trust = offers.govern(context, "trust") if membership.trust or membership.ended or membership.replaced else None
     return for_members(
         ActionKind.TRUST_OR_REMOVE_NODES,
         _list_actions(f"The members must propose and vote for {what}:", actions),
         *([Step("To do that with the plugin, each member runs:", trust)] if trust else ()),
         targets=[*(record.name for record in membership.trust), *map(context.status.node_title, membership.remove)],
-        command=trust,
+        command=trust.command if trust else None,
     )
 
 
@@ -226,11 +226,11 @@ def _list_actions(text: str, actions: Sequence[str]) -> Step:
     return Step("\n".join([text, *actions]))
 
 
-def _ask_for_votes(commands: NetworkCommands, proposal: AwaitedProposal) -> Message:
-    vote = commands.plugin("vote", proposal.id[:8], "yes")
+def _ask_for_votes(context: ReadOnlyContext, proposal: AwaitedProposal) -> Message:
+    vote = offers.govern(context, "vote", proposal.id[:8], "yes")
     step = Step(
         f"The members must vote on the operator's proposal {proposal.id} to {'; '.join(proposal.what)}. It has "
         f"{counted(proposal.ballots, 'ballot')} so far. To vote for it, each member runs:",
         vote,
     )
-    return for_members(ActionKind.VOTE_ON_PROPOSAL, step, targets=[proposal.id], command=vote)
+    return for_members(ActionKind.VOTE_ON_PROPOSAL, step, targets=[proposal.id], command=vote.command)

@@ -23,13 +23,13 @@ from ccf_operator.domain.nodes import unresponsive
 from ccf_operator.domain.nodes.liveness import evidence_of_life, is_reported_running
 from ccf_operator.domain.nodes.pod_progress import describe_state
 from ccf_operator.domain.nodes.published_names import joiners_without_record
+from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.disk_advice import check_disks
 from ccf_operator.domain.presentation.failed_nodes_advice import advise_on_failed_nodes
 from ccf_operator.domain.presentation.machine_advice import advise_on_machines
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
-    commands_for,
     decision_step,
     for_person,
     listed,
@@ -190,7 +190,7 @@ def _end_blocked(context: ReadOnlyContext, names: Sequence[str]) -> Message:
         f"A reconfiguration on {listed('node', names)} needs votes from nodes that have terminated. The operator "
         "cannot prove that this is permanent, because the nodes may still roll the reconfiguration back. If no "
         "primary is elected, delete these pods so that the service can be recovered:",
-        commands_for(context).delete_pods(names),
+        offers.delete_pods(context, names),
     )
     return for_person(ActionKind.END_NODES, step, targets=names, command=step.command)
 
@@ -211,7 +211,7 @@ def _end_starting(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> Mess
     step = Step(
         f"{states} Such a node counts as a possible voter until the operator abandons it. That happens after "
         f"{context.spec.recovery.start_deadline} in this state, or when you correct the spec. To abandon it now, run:",
-        commands_for(context).delete_pods(names),
+        offers.delete_pods(context, names),
     )
     return for_person(ActionKind.END_NODES, step, targets=names)
 
@@ -222,7 +222,7 @@ def _end_pending(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> Messa
         f"{listed('Node', names)} can never join, because a joiner contacts only one node and that node has "
         "terminated. A running joiner counts as a possible voter, which can keep the operator from proving the loss "
         "of quorum. To terminate it, run:",
-        commands_for(context).delete_pods(names),
+        offers.delete_pods(context, names),
     )
     return for_person(ActionKind.END_NODES, step, targets=names, command=step.command)
 

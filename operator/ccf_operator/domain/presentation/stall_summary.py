@@ -10,11 +10,14 @@ from ccf_operator.api.stall_status import ConnectionStall
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.phase.facts import Facts
-from ccf_operator.domain.presentation.message import ConditionState, Message, Step, commands_for, for_person, optional
+from ccf_operator.domain.presentation import offers
+from ccf_operator.domain.presentation.message import ConditionState, Message, Step, for_person, optional
+from ccf_operator.domain.presentation.offers import commands_for
 from ccf_operator.domain.presentation.silent_nodes_advice import start_recovery
 from ccf_operator.domain.quorum.stalls import reported_stall, sole_voter
 from ccf_operator.domain.recovery.next_attempt import survivors_to_keep
 from ccf_operator.model import names
+from ccf_operator.model.command_lines import one_per_line
 
 _DEFAULT_LIMIT, _HIGHEST_LIMIT = 1000, 1_000_000
 """CCF's default soft limit, and the highest limit that the spec accepts."""
@@ -72,7 +75,7 @@ def _commit_steps(facts: Facts) -> list[Step]:
         f"Check the backup nodes' disks, and that large packets pass between the nodes on port {names.NODE_PORT}. "
         "Commits resume when a majority catches up. To look for errors, run:"
     )
-    steps.append(Step(check, "\n".join(logs)))
+    steps.append(Step(check, one_per_line(logs)))
     if not survivors_to_keep(context):
         recover = (
             "No node can be replaced without a commit. If you cannot repair the cause, start a disaster recovery. It "
@@ -96,6 +99,6 @@ def _connection_steps(context: ReadOnlyContext, stall: ConnectionStall) -> list[
     soft = max(2 * stall.limit, _DEFAULT_LIMIT)
     if not is_raised and soft + _HARD_MARGIN <= _HIGHEST_LIMIT:
         limits = {"maxOpenSessionsSoft": soft, "maxOpenSessionsHard": soft + _HARD_MARGIN}
-        patch = commands_for(context).patch(json.dumps({"spec": {"clientInterface": limits}}, separators=(",", ":")))
+        patch = offers.change_setting(context, json.dumps({"spec": {"clientInterface": limits}}, separators=(",", ":")))
         steps.append(Step("If your clients need more connections, raise the limit, which starts a rollout:", patch))
     return steps

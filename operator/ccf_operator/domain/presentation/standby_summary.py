@@ -22,7 +22,9 @@ from ccf_operator.domain.archive.standby import (
     working_reports,
 )
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.presentation.message import Message, Step, commands_for, decision_step, for_person
+from ccf_operator.domain.presentation import offers
+from ccf_operator.domain.presentation.message import Message, Step, decision_step, for_person
+from ccf_operator.domain.presentation.offers import commands_for
 from ccf_operator.domain.presentation.takeover_summary import RESTORE_AGAIN, advise_failover, has_no_other_site
 
 
@@ -101,7 +103,7 @@ def awaiting_takeover(context: ReadOnlyContext) -> Message:
     step = Step(
         f"If this lasts, check the status at site {to_site}. If that site does not exist or is fenced, run the "
         "service here:",
-        commands_for(context).plugin("failover", "--fenced-site", to_site),
+        offers.failover(context, to_site),
     )
     return Message(describe_handover(to_site), (step,))
 
@@ -117,7 +119,7 @@ def _add_lost_volumes(context: ReadOnlyContext, message: Message) -> Message:
     step = Step(
         "Make the Kubernetes nodes of these volumes available again. If they are permanently lost with their disks, "
         "delete their Node objects and then the PVCs. The operator copies the archive to new volumes:",
-        commands_for(context).kubectl("delete", "pvc", *lost),
+        offers.delete_claims(context, lost),
     )
     return message.with_advice(for_person(ActionKind.FIX_INPUTS, step, targets=lost))
 

@@ -10,9 +10,13 @@ from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions.preconditions import why_not_name_nodes
 from ccf_operator.domain.nodes.signs_of_life import describe_signs_of_life, nodes_seen_alive
-from ccf_operator.domain.presentation.message import Message, Step, commands_for, listed, optional
+from ccf_operator.domain.presentation import offers
+from ccf_operator.domain.presentation.message import Message, Step, listed, optional
+from ccf_operator.domain.presentation.offers import Offer
 from ccf_operator.domain.recovery.tokens import stopped_nodes_token
-from ccf_operator.model.command_lines import STOPPED_NODE_FLAG, stopped_node_flags
+from ccf_operator.model.command_lines import (
+    STOPPED_NODE_FLAG,
+)
 
 
 def add_signs_of_life(context: ReadOnlyContext, message: Message) -> Message:
@@ -37,25 +41,26 @@ def stop_and_confirm(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> l
         return []
     machines = sorted({record.machine.name for record in nodes if record.machine is not None})
     where = f" on {listed('Kubernetes node', machines)}" if machines else ""
+    with_plugin, with_kubectl = _confirmations(context, names)
     stop = Step(
         f"To continue without {listed('node', names)}, stop each CCF process{where}, or power off its host. Wait a "
-        "minute, and then confirm that it has stopped. If a node that you name still runs, a recovery can fork the "
-        "service. If recovery is paused afterwards, resume it. To confirm, run:",
-        commands_for(context).plugin("recovery abort", *stopped_node_flags(names)),
+        "minute, and then confirm that it has stopped. If recovery is paused afterwards, resume it. To confirm, run:",
+        with_plugin,
     )
     # Plugins hide `Step.without_plugin`, but a released plugin does not have the flag and must show the manifest.
-    return [stop, Step("If you have no plugin, or it lacks that flag, run:", _manifest(context, names))]
+    return [stop, Step("If you have no plugin, or it lacks that flag, run:", with_kubectl)]
 
 
 def advise_on_returned_nodes(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> Message:
     """Advise on an attempt whose proof of quorum loss these nodes have contradicted."""
     names = [record.name for record in nodes]
+    _, with_kubectl = _confirmations(context, names)
     required = RequiredAction(
         actor=Actor.PERSON,
         kind=ActionKind.DECIDE,
         decision=Action.ABORT,
         targets=names,
-        command=_manifest(context, names),
+        command=with_kubectl.command,
     )
     return Message(steps=(_advise_on_keeping(context, nodes), *stop_and_confirm(context, nodes)), required=required)
 
@@ -72,6 +77,5 @@ def _advise_on_keeping(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) ->
     )
 
 
-def _manifest(context: ReadOnlyContext, names: Sequence[str]) -> str:
-    token = stopped_nodes_token(context.uid, context.status)
-    return commands_for(context).decide(Action.ABORT, token, stopped_nodes=names)
+def _confirmations(context: ReadOnlyContext, names: Sequence[str]) -> tuple[Offer, Offer]:
+    return offers.name_stopped_nodes(context, names, stopped_nodes_token(context.uid, context.status))

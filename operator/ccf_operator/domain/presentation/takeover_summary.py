@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from ccf_operator.api.decision import Action
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.site_status import UNNAMED_SITE, SiteStatus
@@ -10,9 +9,10 @@ from ccf_operator.domain.archive.giving_way import describe_takeover, is_stopped
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions.failover import failover_obstacle
 from ccf_operator.domain.nodes.termination import may_be_running
+from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.active_site_summary import describe_live_nodes
 from ccf_operator.domain.presentation.machine_advice import advise_on_machines
-from ccf_operator.domain.presentation.message import Message, Step, commands_for, for_person, optional
+from ccf_operator.domain.presentation.message import Message, Step, for_person, optional
 from ccf_operator.domain.sentences import join_sentences
 
 _ONLY_IF_FENCED = "Continue only if the CCF nodes of the archive's owner have stopped and cannot restart."
@@ -22,14 +22,10 @@ RESTORE_AGAIN = Step(f"If this is a test copy, delete it with its PVCs, {_OTHER_
 
 def failover_step(context: ReadOnlyContext, text: str) -> Step:
     """Return the step that takes the archive over, or the reason why that is not possible now."""
-    site, commands = context.site, commands_for(context)
+    site = context.site
     if site.token is None or site.active_site is None:
         return Step(join_sentences("A failover is not possible now.", failover_obstacle(context, site)))
-    return Step(
-        f"{_ONLY_IF_FENCED} {text}",
-        commands.plugin("failover", "--fenced-site", site.active_site),
-        commands.decide(Action.FAILOVER, site.token, fenced_site=site.active_site),
-    )
+    return Step(f"{_ONLY_IF_FENCED} {text}", offers.failover(context, site.active_site, site.token))
 
 
 def advise_failover(context: ReadOnlyContext, text: str, *alternatives: Step) -> Message:
@@ -73,9 +69,9 @@ def _advise_replaced(context: ReadOnlyContext) -> Message:
         return for_person(ActionKind.FIX_INPUTS, keep, take_back)
     if context.spec.standby:
         return optional(Step("This site becomes a standby after its nodes have terminated."), take_back)
-    follow = commands_for(context).patch('{"spec": {"standby": true}}')
+    follow = offers.become_standby(context)
     stand_by = Step("To make this site a standby on new volumes, run:", follow)
-    return for_person(ActionKind.FIX_INPUTS, stand_by, take_back, command=follow)
+    return for_person(ActionKind.FIX_INPUTS, stand_by, take_back, command=follow.command)
 
 
 def add_unclaimed_archive(context: ReadOnlyContext, message: Message) -> Message:

@@ -11,18 +11,17 @@ from ccf_operator.domain.archive.standby import followed_volumes
 from ccf_operator.domain.cluster.expansion import pending_expansions
 from ccf_operator.domain.cluster.storage_limits import abandoned_claims, oversized_claims
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.message import (
     ConditionState,
     Message,
     Step,
-    commands_for,
     for_person,
     listed,
 )
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.volumes.disk_space import describe_use, volumes_in_use
 from ccf_operator.domain.volumes.scrub_reasons import is_scrubbed
-from ccf_operator.model.command_lines import kubectl_command
 from ccf_operator.model.quantities import readable_size
 
 TRIES_OF_BACKFILL = 3
@@ -56,7 +55,7 @@ def summarize_filling(context: ReadOnlyContext) -> ConditionState:
         fullest = sorted(filling, key=lambda use: (use.free / use.size, use.volume))
         reason = FillingReason.NEARLY_FULL if fullest[0].is_nearly_full else FillingReason.FILLING
         problem = join_sentences(*map(describe_use, fullest), "A node terminates when its volume is full.")
-        patch = commands_for(context).patch('{"spec":{"storage":{"size":"SIZE"}}}')
+        patch = offers.change_setting(context, '{"spec":{"storage":{"size":"SIZE"}}}')
         grow = Step(
             f"To expand the volumes, replace SIZE with a size above {context.spec.storage.size} and run:", patch
         )
@@ -110,7 +109,7 @@ def advise_on_backfills(context: ReadOnlyContext) -> Message | None:
                 f"Fix the problem that status.message reports for volume {record.volume}. The operator retries the "
                 f"copy automatically. Alternatively, if the other nodes are healthy, replace node {record.name}. Its "
                 "replacement receives the ledger before it starts:",
-                commands_for(context).delete_pods([record.name]),
+                offers.delete_pods(context, [record.name]),
             )
             return for_person(ActionKind.END_NODES, step, targets=[record.name], command=step.command)
     return None
@@ -141,8 +140,8 @@ def _summarize_oversized(context: ReadOnlyContext) -> ConditionState:
     size = context.spec.storage.size
     if abandoned := [claim.name for claim in abandoned_claims(context)]:
         problem = f"These unused PVCs request more than {size} and count against quotas: {', '.join(abandoned)}."
-        delete = kubectl_command("delete", "pvc", *abandoned, namespace=context.namespace)
-        step = Step("They were never bound, so they hold no data. To delete them, run:", delete)
+        delete = offers.delete_unbound_claims(context, abandoned)
+        step = Step("They were never bound. To delete them, run:", delete)
         return ConditionState(False, ExpansionReason.OVERSIZED, str(Message(problem, (step,))))
     if oversized := oversized_claims(context):
         claims = ", ".join(f"{one.name} (requests {one.requested}, has {one.capacity})" for one in oversized)

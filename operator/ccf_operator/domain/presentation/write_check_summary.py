@@ -10,11 +10,14 @@ from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.contract import layout
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.hold_summary import replace_service
-from ccf_operator.domain.presentation.message import ConditionState, Message, Step, commands_for, for_person, listed
+from ccf_operator.domain.presentation.message import ConditionState, Message, Step, for_person, listed
+from ccf_operator.domain.presentation.offers import commands_for
 from ccf_operator.domain.protection.opening_hold import nodes_to_check
 from ccf_operator.domain.protection.write_check import with_result
 from ccf_operator.domain.sentences import join_sentences
+from ccf_operator.model.command_lines import one_per_line
 
 LEDGER_UNCHECKED = "LedgerUnchecked"
 """The reason of the Recoverable condition while it is unknown whether the writes of a node reach its volume."""
@@ -56,8 +59,7 @@ def summarize_unchecked(context: ReadOnlyContext) -> ConditionState | None:
 def ledger_not_on_volume(context: ReadOnlyContext) -> Message:
     """Return the message for a new or recovered service whose ledger does not reach the volumes."""
     nodes = with_result(nodes_to_check(context.status), WriteCheckResult.MISSING)
-    patch = commands_for(context).patch('{"spec":{"recovery":{"allowUnverifiedVolumes":true}}}')
-    accept = Step("To accept that the ledger may be lost instead, run:", patch)
+    accept = Step("To accept that the ledger may be lost instead, run:", offers.allow_unverified_volumes(context))
     steps = replace_service(context, _CORRECTION)
     advice = for_person(ActionKind.FIX_INPUTS, *steps, accept, targets=[record.name for record in nodes])
     problem = join_sentences(_describe_missing(nodes), "The members must not open this service.")
@@ -69,11 +71,10 @@ def survivors_kept(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> Mes
     kubectl, pods = commands_for(context).kubectl, [record.pod_name for record in nodes]
     mounts = posixpath.commonpath([layout.CURRENT, layout.VOLUME])  # A ledger can start in an older generation.
     copies = (kubectl("cp", "-c", layout.CCF, f"{pod}:{mounts}", pod) for pod in pods)
-    copy = Step("Copy the ledger out of each pod, and check the copy:", "\n".join(copies))
+    copy = Step("Copy the ledger out of each pod, and check the copy:", one_per_line(copies))
     delete = Step(
-        "The recovery reads only the volumes, so keep your copy. To let the recovery start, which destroys the ledger "
-        "in each pod, run:",
-        kubectl("delete", "pod", *pods),
+        "The recovery reads only the volumes, so keep your copy. To let the recovery start, run:",
+        offers.delete_pods(context, pods),
     )
     problem = join_sentences(
         "The quorum is permanently lost. The operator does not start a recovery, because that could destroy the last "

@@ -5,7 +5,7 @@ Only the advice depends on these results (rule 28). The deadlines that end each 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence, Set
+from collections.abc import Collection, Iterator, Sequence, Set
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import Enum, auto
@@ -13,7 +13,6 @@ from enum import Enum, auto
 from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.reasons import Reason
-from ccf_operator.domain.cluster.newer_formats import newer_formats
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.pod_progress import state_deadline
 from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss
@@ -21,6 +20,7 @@ from ccf_operator.domain.recovery.fencing import is_fenced
 from ccf_operator.domain.recovery.older_volumes import volumes_without_candidate
 from ccf_operator.domain.recovery.ranking import best_candidate, recovered_candidates
 from ccf_operator.domain.recovery.results import Deadlines, last_progress_of_ccf, next_deadline
+from ccf_operator.domain.recovery.stakes import Stakes
 from ccf_operator.domain.recovery.waiting import awaited_candidates
 
 LONG_WAIT = timedelta(minutes=2)
@@ -96,16 +96,17 @@ def has_other_ledger(context: ReadOnlyContext, stalled: Sequence[Candidate]) -> 
     return is_archived or bool(volumes_without_candidate(context.status, attempt))
 
 
-def judge_exclusion(context: ReadOnlyContext, excluded: Sequence[Candidate]) -> ExclusionRisk:
-    """Return what the recovery risks without these candidates."""
-    volumes = {candidate.volume for candidate in excluded}
-    if volumes & newer_formats(context).keys():
+def judge_exclusion(stakes: Stakes, excluded: Collection[str]) -> ExclusionRisk:
+    """Return what the attempt in progress risks without these volumes."""
+    status, recovery, volumes = stakes.status, stakes.recovery, set(excluded)
+    assert status.attempt is not None
+    if volumes & stakes.newer_volumes:
         return ExclusionRisk.LATER_SERVICE
-    attempt, recovery = _after_exclusion(context.attempt, volumes), context.spec.recovery
-    if assess_data_loss(context.status, attempt, recovery).loss_possible:
+    attempt = _after_exclusion(status.attempt, volumes)
+    if assess_data_loss(status, attempt, recovery).loss_possible:
         return ExclusionRisk.NEEDS_APPROVAL
     without_trust = recovery.model_copy(update={"trust_machine_disks": False})
-    is_proven = not assess_data_loss(context.status, attempt, without_trust).loss_possible
+    is_proven = not assess_data_loss(status, attempt, without_trust).loss_possible
     return ExclusionRisk.NONE if is_proven else ExclusionRisk.UNASKED
 
 

@@ -5,12 +5,12 @@ from ccf_operator.api.required_action import ActionKind
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
-    commands_for,
     decision_step,
     for_decision,
     for_person,
     optional,
 )
+from ccf_operator.domain.presentation.offers import commands_for
 from support.domain.given import context, status
 
 

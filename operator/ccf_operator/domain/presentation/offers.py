@@ -1,0 +1,245 @@
+"""Builds each command that changes something, together with what it can lose.
+
+A `Step` accepts only a `ReadOnlyCommand` or an `Offer`, and only this module creates offers. Advice therefore cannot
+contain a command without its consequence.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
+from typing import Literal
+
+from ccf_operator.api.decision import Action
+from ccf_operator.api.spec import RecoveryMode
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.observation import ClaimView
+from ccf_operator.domain.presentation import consequences
+from ccf_operator.domain.presentation.consequence import Consequence, Harmless
+from ccf_operator.domain.presentation.consequences import GOVERNANCE, LOSES_NOTHING
+from ccf_operator.domain.recovery.stakes import stakes_of
+from ccf_operator.model import labels, names
+from ccf_operator.model.command_lines import NetworkCommands, kubectl_command, stopped_node_flags, taint_command
+
+
+@dataclass(frozen=True)
+class Offer:
+    """A command that changes something. `command` may hold several commands, one on each line."""
+
+    command: str
+    consequence: Consequence
+    without_plugin: str | None = None
+    """The plain kubectl command that creates the same CCFRecoveryDecision as the `kubectl ccf` command."""
+
+
+def commands_for(context: ReadOnlyContext) -> NetworkCommands:
+    """Return the command builder for the network."""
+    return NetworkCommands(context.name, context.namespace)
+
+
+# Decisions
+
+
+def decision(context: ReadOnlyContext, action: Action, token: str, *, volume: str | None = None) -> Offer:
+    """Create a CCFRecoveryDecision."""
+    commands = commands_for(context)
+    plugin = commands.plugin(f"recovery {action.lower()}", *(("--volume", volume) if volume is not None else ()))
+    consequence = consequences.of_decision(stakes_of(context), action, volume=volume)
+    return Offer(plugin, consequence, commands.decide(action, token, volume=volume))
+
+
+def exclusions(context: ReadOnlyContext, volumes: Sequence[str]) -> list[Offer]:
+    """Exclude each volume. The offers share the consequence of excluding all of them."""
+    commands, consequence = commands_for(context), consequences.of_exclusion(stakes_of(context), volumes)
+    return [
+        Offer(
+            commands.plugin("recovery exclude", volume),
+            consequence,
+            commands.decide(Action.EXCLUDE, context.attempt.token, volume=volume),
+        )
+        for volume in volumes
+    ]
+
+
+def name_stopped_nodes(context: ReadOnlyContext, nodes: Sequence[str], token: str) -> tuple[Offer, Offer]:
+    """Confirm that these nodes have stopped. The first offer uses the plugin, and the second uses only kubectl."""
+    commands = commands_for(context)
+    consequence = consequences.of_decision(stakes_of(context), Action.ABORT, stopped_nodes=nodes)
+    return (
+        Offer(commands.plugin("recovery abort", *stopped_node_flags(nodes)), consequence),
+        Offer(commands.decide(Action.ABORT, token, stopped_nodes=nodes), consequence),
+    )
+
+
+def failover(context: ReadOnlyContext, fenced_site: str, token: str | None = None) -> Offer:
+    """Take the archive over. Without a token, only the plugin's command is offered."""
+    commands = commands_for(context)
+    return Offer(
+        commands.plugin("failover", "--fenced-site", fenced_site),
+        consequences.of_decision(stakes_of(context), Action.FAILOVER),
+        commands.decide(Action.FAILOVER, token, fenced_site=fenced_site) if token is not None else None,
+    )
+
+
+def new_attempt(context: ReadOnlyContext) -> Offer:
+    """Abort the attempt and resume recovery."""
+    commands = commands_for(context)
+    both = f"{commands.plugin('recovery abort')}\n{commands.plugin('recovery resume')}"
+    return Offer(both, consequences.of_continuing(stakes_of(context)))
+
+
+def ignore_after_recreation(context: ReadOnlyContext) -> Offer:
+    """Ignore this network's volumes in its successor, whose token is not known yet."""
+    consequence = consequences.of_decision(stakes_of(context), Action.IGNORE)
+    return Offer(commands_for(context).plugin("recovery ignore"), consequence)
+
+
+# Kubernetes objects
+
+
+def taint(context: ReadOnlyContext, effect: Literal["NoExecute", "NoSchedule"]) -> Offer:
+    """Declare the Kubernetes node NAME out of service."""
+    return Offer(taint_command(effect=effect), consequences.of_taint(stakes_of(context)))
+
+
+def delete_pods(context: ReadOnlyContext, pods: Iterable[str]) -> Offer:
+    """Delete the pods of nodes."""
+    pods = list(pods)
+    return Offer(commands_for(context).delete_pods(pods), consequences.of_stopping(stakes_of(context), pods))
+
+
+def forget_pod(context: ReadOnlyContext, pod: str) -> Offer:
+    """Remove the finalizers of a pod whose termination is not proven."""
+    patch = '[{"op":"remove","path":"/metadata/finalizers"}]'
+    command = commands_for(context).kubectl("patch", "pod", pod, "--type", "json", "-p", patch)
+    return Offer(command, consequences.FORGET_POD)
+
+
+def discard_ledgers(context: ReadOnlyContext, nodes: Sequence[str], helpers: Sequence[str]) -> Offer:
+    """Remove the last pods that keep Kubernetes from deleting the volumes."""
+    kubectl, patch = commands_for(context).kubectl, '{"metadata":{"finalizers":null}}'
+    commands = [kubectl("patch", "pod", *nodes, "--type", "merge", "-p", patch)] if nodes else []
+    commands += [kubectl("delete", "pod", *helpers)] if helpers else []
+    return Offer("\n".join(commands), consequences.DISCARD_LEDGERS)
+
+
+def delete_claims(context: ReadOnlyContext, claims: Iterable[str]) -> Offer:
+    """Delete PVCs that hold ledgers."""
+    return Offer(commands_for(context).kubectl("delete", "pvc", *claims), consequences.DELETE_LEDGER)
+
+
+def delete_volume(context: ReadOnlyContext, claim: ClaimView) -> Offer:
+    """Delete a PVC for good. The operator would recreate the PVC of a retained PersistentVolume."""
+    offer = delete_claims(context, [claim.name])
+    if claim.reclaim_policy == "Delete":
+        return offer
+    delete_retained = kubectl_command("delete", "pv", str(claim.volume_name), "--wait=false")
+    return replace(offer, command=f"{delete_retained} && {offer.command}")
+
+
+def delete_unbound_claims(context: ReadOnlyContext, claims: Iterable[str]) -> Offer:
+    """Delete PVCs that never had a volume."""
+    return Offer(commands_for(context).kubectl("delete", "pvc", *claims), LOSES_NOTHING)
+
+
+def delete_network(context: ReadOnlyContext) -> Offer:
+    """Delete the CCFNetwork."""
+    command = commands_for(context).kubectl("delete", "ccf", context.name)
+    return Offer(command, consequences.of_deleting_network(context.status))
+
+
+def delete_drill(context: ReadOnlyContext) -> Offer:
+    """Delete a restore drill and its volume."""
+    objects = f"ccfnetwork/{context.name}", f"pvc/{names.restored_volume(context.name, context.uid)}"
+    consequence = Harmless("This command deletes only a copy, so it loses no data.")
+    return Offer(commands_for(context).kubectl("delete", *objects), consequence)
+
+
+def hand_over_objects(namespace: str, network_uid: str, objects: Iterable[str]) -> Offer:
+    """Assign objects, each in the form `kind/name`, to a network."""
+    owner = f"{labels.NETWORK_UID}={network_uid}"
+    return Offer(kubectl_command("annotate", *objects, owner, "--overwrite", "--namespace", namespace), LOSES_NOTHING)
+
+
+def restore_status(context: ReadOnlyContext) -> Offer:
+    """Replace the status with the copy in FILE."""
+    return Offer(commands_for(context).kubectl("replace", "--subresource=status", "-f", "FILE"), LOSES_NOTHING)
+
+
+def uncordon(machine: str) -> Offer:
+    """Allow pods on a Kubernetes node again."""
+    return Offer(kubectl_command("uncordon", machine), LOSES_NOTHING)
+
+
+def edit(namespace: str, kind: str, name: str) -> Offer:
+    """Open an object in an editor, to correct a setting."""
+    return Offer(kubectl_command("edit", kind, name, namespace=namespace), LOSES_NOTHING)
+
+
+# The spec
+
+
+def change_setting(context: ReadOnlyContext, merge_patch: str) -> Offer:
+    """Change a setting that has no influence on which data is kept, such as a size or a limit."""
+    return Offer(commands_for(context).patch(merge_patch), LOSES_NOTHING)
+
+
+def skip_volume_snapshots(context: ReadOnlyContext, merge_patch: str) -> Offer:
+    """Change `snapshotBefore`, so that a recovery continues."""
+    return Offer(commands_for(context).patch(merge_patch), consequences.of_continuing(stakes_of(context)))
+
+
+def recover_automatically(context: ReadOnlyContext) -> Offer:
+    """Set the recovery mode to Automatic, in which a standing approval applies."""
+    stakes = stakes_of(context)
+    automatic = replace(stakes, recovery=stakes.recovery.model_copy(update={"mode": RecoveryMode.AUTOMATIC}))
+    command = commands_for(context).patch('{"spec":{"recovery":{"mode":"Automatic"}}}')
+    return Offer(command, consequences.of_continuing(automatic))
+
+
+def become_standby(context: ReadOnlyContext) -> Offer:
+    """Make a site that was replaced a standby."""
+    consequence = Harmless("This command keeps the old PVCs unchanged, so it loses no data.")
+    return Offer(commands_for(context).patch('{"spec": {"standby": true}}'), consequence)
+
+
+def allow_virtual(context: ReadOnlyContext) -> Offer:
+    """Let a confidential network run without SEV-SNP."""
+    command = commands_for(context).patch('{"spec":{"confidential":{"allowVirtual":true}}}')
+    return Offer(command, consequences.ALLOW_VIRTUAL)
+
+
+def allow_unverified_volumes(context: ReadOnlyContext) -> Offer:
+    """Let a service open although its ledger does not reach the volumes."""
+    command = commands_for(context).patch('{"spec":{"recovery":{"allowUnverifiedVolumes":true}}}')
+    return Offer(command, consequences.ALLOW_UNVERIFIED_VOLUMES)
+
+
+def rollout(context: ReadOnlyContext, verb: Literal["abort", "rebalance", "resume"]) -> Offer:
+    """Control a rollout, which replaces nodes only while the others form a quorum."""
+    return Offer(commands_for(context).plugin(f"rollout {verb}"), LOSES_NOTHING)
+
+
+def replace_node(context: ReadOnlyContext, node: str) -> Offer:
+    """Request a rollout that replaces one node."""
+    return Offer(commands_for(context).plugin("replace", node), LOSES_NOTHING)
+
+
+# Members
+
+
+def govern(
+    context: ReadOnlyContext, command: Literal["ack", "renew", "trust", "vote", "withdraw"], *arguments: str
+) -> Offer:
+    """Run a member's command."""
+    return Offer(commands_for(context).plugin(command, *arguments), GOVERNANCE)
+
+
+def propose(context: ReadOnlyContext, proposal: object, file: str) -> Offer:
+    """Write a proposal to a file, and submit it."""
+    return Offer(commands_for(context).propose(proposal, file), GOVERNANCE)
+
+
+def open_service(context: ReadOnlyContext, command: Literal["open", "submit-share", "vote"], *arguments: str) -> Offer:
+    """Run a member's command that helps to open a service."""
+    return Offer(commands_for(context).plugin(command, *arguments), consequences.of_opening(context.status))

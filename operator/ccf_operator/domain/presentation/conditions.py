@@ -82,6 +82,7 @@ from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.recovery.data_loss.assessment import incomplete_volumes
 from ccf_operator.domain.refused_secrets import refused_for_archive, refused_for_ccf
 from ccf_operator.domain.sentences import join_sentences
+from ccf_operator.domain.volumes.dropped import kept_after_reuse
 from ccf_operator.domain.volumes.ledgers import damaged_spare_volumes, damaged_volumes, spare_checks
 from ccf_operator.domain.volumes.scrub_reasons import is_at_rest, is_scrubbed
 from ccf_operator.model.allowed_secrets import describe_refused
@@ -523,6 +524,9 @@ def _describe_damage(volume: str, damage: str, total: int) -> str:
 
 def _discard(context: ReadOnlyContext, volume: str) -> Step:
     """Advise on a spare volume with a damaged ledger. It may be deleted only if the nodes have intact ledgers."""
+    spare = context.status.volume(volume)
+    if spare is not None and kept_after_reuse(spare, context.status.service.public_key):
+        return Step("Keep the volume. It may hold the only copy of transactions that a recovery dropped.")
     checks = [present_check(context.status, record) for record in context.status.current_nodes()]
     known, claim = context.status.configuration, context.claim(volume)
     counts = known is None or any(record.node_id in known.nodes for record in context.status.nodes_on_volume(volume))

@@ -136,5 +136,12 @@ def test_damaged_spare_volume_is_reported_with_a_remedy(found: dict[str, Any]) -
     assert "kubectl" not in intact_condition(ctx).message, "it may be the best copy"
 
 
+def test_damaged_spare_volume_with_dropped_transactions_is_not_offered_for_deletion() -> None:
+    ctx = after_scrub(with_spare(), damage="rot")
+    ctx.status.volumes[-1].kept_generations = [0]
+    assert intact_condition(ctx).reason == "SpareVolumeDamaged"
+    assert "kubectl" not in intact_condition(ctx).message
+
+
 def test_damage_that_caused_a_node_replacement_is_not_reported_again() -> None:
     assert intact_condition(context_with(with_spare({"check": check(damage="rot")}))).status == "True"

@@ -14,11 +14,13 @@ from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.display.terminal import plain
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.views.advice import advise
+from ccf_operator.cli.views.choices import render_consequence, stakes_of
 from ccf_operator.cli.views.recovery_plan import RecoveryPlan, plan, render, render_start_effects
 from ccf_operator.cli.views.screen import screen
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import AnswerDecision
 from ccf_operator.domain.observation import DecisionView
+from ccf_operator.domain.presentation.consequences import of_decision
 from ccf_operator.model import labels
 from ccf_operator.model.command_lines import NetworkCommands
 from ccf_operator.model.txid import TxID
@@ -296,6 +298,6 @@ def test_the_plan_protects_a_ledger_that_exists_only_in_a_pod(mode, wording) -> 
     assert commands(result) == []
     out = plain(80)
     with out.capture() as captured:
-        out.print(render_start_effects(network))
+        out.print(render_start_effects(network), render_consequence(of_decision(stakes_of(network), Action.START)))
     assert survivor in captured.get()
     assert captured.get() == wording

@@ -25,7 +25,7 @@ from ccf_operator.domain.recovery.standing_approval import unread_archive
 from ccf_operator.domain.sentences import join_sentences
 
 WAIT = "The operator checks again automatically, and you lose no data by waiting."
-_WAIT_FOR_HOSTS = "If a Kubernetes node is only off or cut off, bring it back and wait for it. Waiting loses no data."
+_WAIT_FOR_HOSTS = "If a host of this cluster is only off or cut off, bring it back and wait for it. That loses no data."
 _FIND_USED_SERVICE = (
     "Find out which of the two services clients have used since the recovery began. You lose no data until you decide."
 )
@@ -88,7 +88,7 @@ def of_decision(
         case Action.FAILOVER:
             return _of_failover(status)
         case Action.SWITCHOVER:
-            return Harmless("A switchover loses no data. The operator hands over only a complete ledger.")
+            return _of_switchover(stakes)
         case _:
             assert_never(action)
 
@@ -250,6 +250,13 @@ def _of_failover(status: NetworkStatus) -> Consequence:
         "If the archive's owner can return with its disks, waiting for it loses no data.",
         join_sentences("A failover is permanent.", *losses, f"If a CCF node of the owner still runs, {_FORK}."),
     )
+
+
+def _of_switchover(stakes: Stakes) -> Consequence:
+    if stakes.recovery.trust_machine_disks:
+        loss = join_sentences("A switchover stops every node.", *_trusted_disks(stakes))
+        return Harmful("You lose no data while the service keeps running here.", loss)
+    return Harmless("A switchover loses no data. The operator hands over only a complete ledger.")
 
 
 def _has_quorum(status: NetworkStatus) -> bool:

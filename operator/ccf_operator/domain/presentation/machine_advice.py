@@ -127,14 +127,13 @@ def advise_replacement(context: ReadOnlyContext, excluded: Sequence[NodeRecord],
     if not excluded:
         return None
     first = min(excluded, key=lambda record: record.name == primary)
-    configuration = context.status.configuration
     text = f"If the kubelet does not terminate node {first.name}, delete its pod. The operator then replaces the node:"
+    steps = [Step(text, offers.delete_pods(context, [first.name]))]
+    configuration = context.status.configuration
     if configuration is not None and len(configuration.nodes) < 3:
-        text = (
-            f"The service has no quorum without node {first.name}, so a disaster recovery follows if it stops. {text}"
-        )
-    step = Step(text, offers.delete_pods(context, [first.name]))
-    return for_person(ActionKind.END_NODES, step, targets=[record.name for record in excluded])
+        needed = f"The service has no quorum without node {first.name}, so a disaster recovery follows if it stops."
+        steps.insert(0, Step(needed))
+    return for_person(ActionKind.END_NODES, *steps, targets=[record.name for record in excluded])
 
 
 def _check_containers(nodes: Sequence[NodeRecord]) -> Step:
@@ -148,13 +147,12 @@ def _check_containers(nodes: Sequence[NodeRecord]) -> Step:
 def _advise_on_lost_machines(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> list[Step]:
     """Explain how to declare a Kubernetes node lost, after a warning about those that are Ready."""
     running = [record for record in nodes if is_reported_running(context, record)]
-    find_out = _declare_lost(
-        context,
-        "Find out whether the Kubernetes nodes that host the unresponsive CCF nodes are still running. Only if one is "
-        "permanently down",
-    )
+    find_out = [
+        Step("Find out whether the Kubernetes nodes that host the unresponsive CCF nodes are still running."),
+        _declare_lost(context, "Only if a Kubernetes node is permanently down"),
+    ]
     if not running:
-        return [find_out]
+        return find_out
     where = " ".join(
         f"Node {r.name} is reported as running on {_machine(context, r)}, which is Ready." for r in running
     )
@@ -164,7 +162,7 @@ def _advise_on_lost_machines(context: ReadOnlyContext, nodes: Sequence[NodeRecor
     )
     if len(running) == len(nodes):
         return [warning, _declare_lost(context, "Only if a Kubernetes node has been powered off since that report")]
-    return [warning, find_out]
+    return [warning, *find_out]
 
 
 def _machine(context: ReadOnlyContext, record: NodeRecord) -> str:

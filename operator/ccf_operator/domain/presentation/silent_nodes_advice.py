@@ -186,13 +186,13 @@ def _blocked_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[str]
 
 
 def _end_blocked(context: ReadOnlyContext, names: Sequence[str]) -> Message:
-    step = Step(
+    cause = Step(
         f"A reconfiguration on {listed('node', names)} needs votes from nodes that have terminated. The operator "
-        "cannot prove that this is permanent, because the nodes may still roll the reconfiguration back. If no "
-        "primary is elected, delete these pods so that the service can be recovered:",
-        offers.delete_pods(context, names),
+        "cannot prove that this is permanent, because the nodes may still roll the reconfiguration back."
     )
-    return for_person(ActionKind.END_NODES, step, targets=names, command=step.command)
+    text = "If no primary is elected, delete these pods so that the service can be recovered:"
+    step = Step(text, offers.delete_pods(context, names))
+    return for_person(ActionKind.END_NODES, cause, step, targets=names, command=step.command)
 
 
 def _move_foreign_primary(context: ReadOnlyContext, node: str) -> Message:
@@ -208,23 +208,23 @@ def _move_foreign_primary(context: ReadOnlyContext, node: str) -> Message:
 def _end_starting(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> Message:
     names = [record.name for record in found]
     states = " ".join(f"Node {record.name} has not started. {describe_state(record.state)}" for record in found)
-    step = Step(
+    cause = Step(
         f"{states} Such a node counts as a possible voter until the operator abandons it. That happens after "
-        f"{context.spec.recovery.start_deadline} in this state, or when you correct the spec. To abandon it now, run:",
-        offers.delete_pods(context, names),
+        f"{context.spec.recovery.start_deadline} in this state, or when you correct the spec."
     )
-    return for_person(ActionKind.END_NODES, step, targets=names)
+    step = Step("To abandon it now, run:", offers.delete_pods(context, names))
+    return for_person(ActionKind.END_NODES, cause, step, targets=names)
 
 
 def _end_pending(context: ReadOnlyContext, found: Sequence[NodeRecord]) -> Message:
     names = [record.name for record in found]
-    step = Step(
+    cause = Step(
         f"{listed('Node', names)} can never join, because a joiner contacts only one node and that node has "
         "terminated. A running joiner counts as a possible voter, which can keep the operator from proving the loss "
-        "of quorum. To terminate it, run:",
-        offers.delete_pods(context, names),
+        "of quorum."
     )
-    return for_person(ActionKind.END_NODES, step, targets=names, command=step.command)
+    step = Step("To terminate it, run:", offers.delete_pods(context, names))
+    return for_person(ActionKind.END_NODES, cause, step, targets=names, command=step.command)
 
 
 def advise_on_degraded_service(context: ReadOnlyContext, observed: ServiceView) -> Message | None:

@@ -29,12 +29,10 @@ def advise_on_stuck_quorum(context: ReadOnlyContext, observed: ServiceView) -> M
     finding = _describe_plan(context)
     if not all(is_reported_running(context, record) for record in silent):
         return advise_on_suspected_loss(context, observed).preceded_by(*finding)
-    start = start_recovery(
-        context,
-        "The service continues if the unresponsive nodes return. To terminate all nodes and recover it now, run:",
-    )
+    wait = Step("The service continues if the unresponsive nodes return.")
+    start = start_recovery(context, "To terminate all nodes and recover the service now, run:")
     checks = describe_hangs(context, observed) or check_node_network(context.observation)
-    return for_decision(Action.START, *finding, *checks, start)
+    return for_decision(Action.START, *finding, *checks, wait, start)
 
 
 def _describe_plan(context: ReadOnlyContext) -> list[Step]:

@@ -105,13 +105,16 @@ def advise_on_backfills(context: ReadOnlyContext) -> Message | None:
         if record.backfill is not None and record.backfill.no_room:
             continue  # A full volume is an obstacle, which has its own advice.
         if record.backfill is not None and record.backfill.failures >= TRIES_OF_BACKFILL and record.stop is None:
-            step = Step(
+            repair = Step(
                 f"Fix the problem that status.message reports for volume {record.volume}. The operator retries the "
-                f"copy automatically. Alternatively, if the other nodes are healthy, replace node {record.name}. Its "
-                "replacement receives the ledger before it starts:",
+                "copy automatically."
+            )
+            step = Step(
+                f"Alternatively, if the other nodes are healthy, replace node {record.name}. Its replacement receives "
+                "the ledger before it starts:",
                 offers.delete_pods(context, [record.name]),
             )
-            return for_person(ActionKind.END_NODES, step, targets=[record.name], command=step.command)
+            return for_person(ActionKind.END_NODES, repair, step, targets=[record.name], command=step.command)
     return None
 
 

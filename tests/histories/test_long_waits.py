@@ -272,7 +272,7 @@ def test_recovery_on_a_hung_disk_is_never_silent_for_three_minutes():
     history.run(300)
 
 
-@pytest.mark.parametrize("seed", range(60, 73))
+@pytest.mark.parametrize("seed", range(60, 74))
 def test_random_history_without_an_administrator_names_its_waits(seed):
     _, error = unattended_search.play(seed)
     assert error is None

@@ -1,6 +1,7 @@
 """Runs random histories in which no administrator acts for minutes, so that `silent_waits` can judge each wait.
 
-The other searches repair their faults sooner than that. This one interrupts their histories at a random event.
+The other searches repair their faults sooner than that. This one interrupts their histories at a random event. After
+each wait, it also tries the steps that the status offers without a warning.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from dataclasses import replace
 from functools import cache
 from random import Random
 
+from ccf_operator.api.decision import Action
 from ccf_operator.api.required_action import ActionKind
 from histories.cloud import cloud_search
 from histories.cloud.cloud_events import apply_cloud_events
@@ -20,8 +22,10 @@ from histories.hangs import hang_search
 from histories.hangs.hang_events import HANGS, apply_hang_events
 from histories.seeded_search import search_seeds
 from histories.service.events import HARMLESS, Event, apply_events
+from histories.service.unattended_recovery import destroy, let_survivor_lag, with_settings
 from histories.sites import site_events, site_search
 from histories.sites.site_excuses import ExcusedFork
+from model.checks.offered_steps import assert_losing_steps_have_warnings
 from model.hang_history import network
 from model.history import History
 from model.steps.running_service import run_for
@@ -29,6 +33,11 @@ from model.steps.scenarios import kill, opened
 
 _WAIT = 270
 _PAUSE = 25
+_RECOVERY_SETTINGS = {
+    "mode": ("Automatic", "Automatic", "Manual", "Disabled"),
+    "standingApproval": (None, {"allVolumesVerified": True}, {"outOfService": {"rpo": "1h"}}),
+    "trustMachineDisks": (False, False, True),
+}
 _RECOVERY_FAULTS = (
     "stuck",
     "stuck",
@@ -67,7 +76,12 @@ def _wait(history: History, counts: Counter[str]) -> None:
     before = history.asked
     run_for(history, _WAIT, _PAUSE)
     counts["reconcile"] += history.asked - before
+    _try_offered_steps(history, counts)
+
+
+def _try_offered_steps(history: History, counts: Counter[str]) -> None:
     counts[f"waits in {history.status.reason}"] += 1
+    counts.update(f"tried {step}" for step in assert_losing_steps_have_warnings(history))
 
 
 @cache
@@ -116,10 +130,41 @@ def _with_two_sites(random: Random, counts: Counter[str]) -> None:
         sites.pass_time(_PAUSE)
         for site in running:
             sites.reconcile(site)
-    counts.update(f"waits in {site.status.reason}" for site in running)
+    for site in running:
+        _try_offered_steps(site, counts)
 
 
-KINDS = (_with_service_faults, _with_hangs, _in_a_cloud, _with_service_faults, _with_hangs, _with_two_sites)
+def _with_commits_on_few_disks(random: Random, counts: Counter[str]) -> None:
+    """An administrator follows the advice, while the disks that have the last commits come and go."""
+    history = with_settings(opened(), **{name: random.choice(values) for name, values in _RECOVERY_SETTINGS.items()})
+    let_survivor_lag(history)
+    hosts = ["m0", "m1"]
+    for host in hosts:
+        history.cluster.power_off(host)
+    for _ in range(random.randint(2, 4)):
+        _wait(history, counts)
+        random.choice(
+            (
+                lambda: history.cluster.declare_host_lost(random.choice(hosts), deleted=False, lingers=False),
+                lambda: destroy(history, *hosts),
+                lambda: history.cluster.power_on(random.choice(hosts)),
+                lambda: history.decide(Action.ABORT),
+                history.make_requested_decision,
+                history.make_requested_decision,
+            )
+        )()
+    _wait(history, counts)
+
+
+KINDS = (
+    _with_service_faults,
+    _with_hangs,
+    _in_a_cloud,
+    _with_service_faults,
+    _with_hangs,
+    _with_two_sites,
+    _with_commits_on_few_disks,
+)
 
 
 class Outcome:

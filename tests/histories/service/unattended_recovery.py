@@ -4,8 +4,19 @@ from __future__ import annotations
 
 from ccf_operator.api.attempt_status import AttemptPhase, StandingCase
 from ccf_operator.api.reasons import Reason
+from ccf_operator.api.spec import Recovery
 from model.history import History
 from model.steps.scenarios import assert_healthy_without_loss, has_winner, reconcile_until
+
+
+def with_settings(history: History, **recovery: object) -> History:
+    """Replace `spec.recovery`, and let the operator confirm the latest commit. Pods that cannot start fail soon."""
+    settings = Recovery.model_validate({"startDeadline": "20s", **recovery})
+    history.spec = history.spec.model_copy(update={"recovery": settings})
+    history.generation += 1
+    history.pass_time(10)
+    history.settle()
+    return history
 
 
 def destroy(history: History, *hosts: str, tainted_after: float = 60) -> None:

@@ -1,0 +1,129 @@
+"""Checks that a step which would lose a commit is never offered without a warning.
+
+The check knows only the text of `status.nextStep`. It runs each command that has no warning on a copy of the history,
+and compares the lost commits with those of a copy in which nobody acts.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import shlex
+from collections.abc import Iterator
+from copy import deepcopy
+from dataclasses import dataclass
+
+from ccf_operator.api.decision import Action, CCFRecoveryDecisionSpec
+from ccf_operator.domain.observation import DecisionView
+from model.ccf_model import Entry
+from model.history import History
+from model.kubernetes_model import Violation
+
+_COMMAND = re.compile(r"(kubectl|echo|crictl) ")
+_READS = re.compile(r"crictl ps |kubectl (-n \S+ )?(get|describe|logs|events|top|cp|exec) ")
+_CHANGES_NO_LEDGER = re.compile(
+    r"kubectl ccf (ack|renew|trust|vote|withdraw|propose|open|submit-share|replace|rollout) "
+    r"|kubectl (-n \S+ )?(annotate|edit|uncordon|replace) "
+)
+"""The members open a service in every trial. The other commands have their own histories, or no effect in the model."""
+
+
+@dataclass
+class OfferedStep:
+    commands: list[str]
+    has_warning: bool
+
+    @property
+    def kind(self) -> list[str]:
+        """The words of the command that say what it does."""
+        words = re.sub(r"-n \S+ ", "", self.commands[0]).split()
+        return words[1:4] if words[1] == "ccf" else words[1:3]
+
+
+def offered_steps(next_step: str) -> list[OfferedStep]:
+    """Return the steps that change something. A warning covers the next one, and later ones of the same kind."""
+    steps: list[OfferedStep] = []
+    is_warned = follows_command = False
+    for line in next_step.splitlines():
+        is_warned |= line.startswith("Warning: ")
+        changes = bool(_COMMAND.match(line)) and not _READS.match(line)
+        if changes and (follows_command or "CCFRecoveryDecision" in line):
+            steps[-1].commands.append(line)
+        elif changes:
+            step = OfferedStep([line], is_warned)
+            step.has_warning |= bool(steps) and steps[-1].has_warning and steps[-1].kind == step.kind
+            steps.append(step)
+            is_warned = False
+        follows_command = changes
+    return steps
+
+
+def assert_losing_steps_have_warnings(history: History) -> Iterator[str]:
+    """Try each step that has no warning, and yield what it was. Raises Violation if one loses a commit."""
+    for step in offered_steps(history.status.next_step):
+        if step.has_warning or _CHANGES_NO_LEDGER.search(step.commands[0]):
+            continue
+        if lost := lost_by(history, step):
+            raise Violation(f"{step.commands[0]} loses {len(lost)} commits, and is offered without a warning")
+        yield " ".join(step.kind)
+
+
+def lost_by(history: History, step: OfferedStep) -> set[Entry]:
+    """Return the commits that the network loses only if an administrator follows the step."""
+    lost = _lost_after(history, step.commands)
+    return lost and lost - _lost_after(history, [])
+
+
+def _lost_after(original: History, commands: list[str]) -> set[Entry]:
+    history = deepcopy(original, {id(status): status for status in original.statuses[:-1]})
+    committed = set(history.committed.values())
+    history.check = history.invariants.check_written = lambda *_: None  # They would stop the trial at the loss.
+    manifests = [command for command in commands if "CCFRecoveryDecision" in command]
+    for command in manifests or commands:
+        _run(history, command)
+        history.reconcile()
+    for seconds in (0, 70, 700, 0):  # This outlasts the deadlines of pods that cannot start.
+        history.pass_time(seconds)
+        history.settle(25)
+        history.accept()
+        history.submit_shares()
+    leader = history.recovering_leader() or history.leader()
+    return committed - set(leader.log) if leader is not None else set()
+
+
+def _run(history: History, command: str) -> None:
+    words = shlex.split(re.sub(r"-n \S+", "", command))
+    match words:
+        case ["echo", manifest, *_]:
+            _create_decision(history, CCFRecoveryDecisionSpec.model_validate(json.loads(manifest)["spec"]))
+        case ["kubectl", "ccf", "recovery", ("abort" | "resume") as action, _]:
+            history.decide(Action(action.capitalize()))
+        case ["kubectl", "taint", *_]:
+            for name in [name for name, machine in history.cluster.machines.items() if not machine.works]:
+                history.cluster.declare_host_lost(name, deleted=False, lingers=False)
+        case ["kubectl", "delete", "pod", *pods]:
+            for name in history.cluster.pods.keys() & set(pods):
+                history.delete_by_hand(name)
+        case ["kubectl", "delete", "ccf", _]:
+            history.deleting = True
+            history.settle(60)
+            if history.gone:
+                history.apply_with_new_uid()
+        case ["kubectl", "patch", "ccf", *_, patch]:
+            spec = _merged(history.spec.model_dump(mode="json", by_alias=True), json.loads(patch)["spec"])
+            history.spec, history.generation = history.spec.model_validate(spec), history.generation + 1
+        case _:
+            raise Violation(f"the model cannot try this command, which has no warning: {command}")
+
+
+def _create_decision(history: History, spec: CCFRecoveryDecisionSpec) -> None:
+    if spec.action is Action.START:
+        history.given_up.add(history.status.service.public_key)
+    number = len(history.decisions)
+    history.decisions.append(DecisionView(f"offered-{number}", f"uid-offered-{number}", history.now, spec))
+
+
+def _merged(old: object, patch: object) -> object:
+    if not isinstance(old, dict) or not isinstance(patch, dict):
+        return patch
+    return old | {key: _merged(old.get(key), value) for key, value in patch.items()}

@@ -257,7 +257,7 @@ crd: $(STAMP) ## Generate the CRDs and their reference pages from the models
 	$(BIN)/python -m hack.crds crds charts/ccf-operator/files
 	$(BIN)/python -m hack.crd_reference docs/reference
 
-docs: crd ## Generate the reference pages, the recovery diagram and the dashboard from the code
+docs: crd ## Generate the reference pages, the runbooks' output, the recovery diagram and the dashboard from the code
 	$(BIN)/python -m hack.transition_diagram docs/runbooks/recovery-in-progress.md
 	$(BIN)/python -m hack.kustomize_config operator/ccf_operator/cli/new_network/kustomizeconfig.yaml
 	$(BIN)/python -m hack.cli_reference docs/reference/cli.md
@@ -270,6 +270,7 @@ docs: crd ## Generate the reference pages, the recovery diagram and the dashboar
 	$(BIN)/python -m hack.versions_page docs/reference/versions.md
 	$(BIN)/python -m hack.configuration_page docs/reference/ccf-configuration.md
 	PYTHONPATH=operator:tests $(BIN)/python -m hack.status_picture docs/images/status.svg
+	PYTHONPATH=operator:tests $(BIN)/python -m hack.runbook_outputs
 
 docs-site: build/docs-tools/installed ## Build the documentation site in build/site; a broken link or anchor fails the build
 	NO_MKDOCS_2_WARNING=1 build/docs-tools/bin/mkdocs build

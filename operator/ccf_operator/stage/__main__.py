@@ -13,6 +13,8 @@ The `scan` subcommand reports what a volume contains, for a network whose object
 `backfill` receives the part of the ledger before the snapshot that a joiner started from.
 
 `survey` is for manual use. It prints a report on the ledger directories of one lineage, and is read-only.
+
+`list` is for manual use. It prints the service and the last TxID of each generation on a volume, and is read-only.
 """
 
 from __future__ import annotations
@@ -57,6 +59,7 @@ def main(arguments: Sequence[str]) -> int:
     exit_if_copied()
     others = {
         "survey": _survey,
+        "list": _list,
         "scan": _scan,
         "scrub": _scrub,
         "find": _find,
@@ -259,6 +262,20 @@ def _survey(arguments: Sequence[str]) -> int:
         return ExitCode.FAILED
     print(json.dumps(report_survey(found).to_json(), indent=2))
     return ExitCode.STAGED if found.sound else ExitCode.FAILED
+
+
+def _list(arguments: Sequence[str]) -> int:
+    parser = argparse.ArgumentParser(prog="python -m ccf_operator.stage list", description=__doc__)
+    parser.add_argument("--volume", type=Path, required=True, help="root of the volume")
+    options = parser.parse_args(arguments)
+    from ccf_operator.stage.listing import list_generations  # slow to import
+
+    try:
+        print(list_generations(options.volume))
+    except (NewerFormat, OSError) as error:
+        print(error, file=sys.stderr)
+        return ExitCode.FAILED
+    return ExitCode.STAGED
 
 
 def _progress_server(reading: Reading, address: str | None) -> AbstractContextManager[None]:

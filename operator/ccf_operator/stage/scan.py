@@ -42,10 +42,8 @@ def scan_volume(volume: Path, say: Say = _discard_log, reading: Reading | None =
     best: tuple[tuple[int, TxID], VolumeAnnotation] | None = None
     found = None
     for number in reversed(numbers):  # Oldest first, so that each survey continues the previous one.
-        lineage = recorded_lineage(volume, number)
         try:
-            directories = ledger_directories(volume, lineage)
-            found = survey_on_volume(volume, read_lineage(directories), say, reading, earlier=found)
+            found = survey_generation(volume, number, say, reading, earlier=found)
         except OSError as error:
             problems.append(f"gen-{number} cannot be read: {type(error).__name__}: {error.strerror}.")
             continue
@@ -58,7 +56,7 @@ def scan_volume(volume: Path, say: Say = _discard_log, reading: Reading | None =
                 reaches,
                 VolumeAnnotation(
                     network_uid=_network_uid(read_manifest(volume, number)),
-                    lineage=lineage,
+                    lineage=recorded_lineage(volume, number),
                     next_generation=numbers[0] + 1,
                     service_certificate=found.service_certificate,
                     service_key=found.service_key,
@@ -69,6 +67,14 @@ def scan_volume(volume: Path, say: Say = _discard_log, reading: Reading | None =
     if best is None and not problems:
         problems.append("The volume has no ledger generations.")
     return ScanReport(best[1] if best is not None else None, _summary(volume, numbers), tuple(reversed(problems)))
+
+
+def survey_generation(
+    volume: Path, number: int, say: Say = _discard_log, reading: Reading | None = None, earlier: Survey | None = None
+) -> Survey:
+    """Survey the ledger of a generation and its ancestors, skipping what `earlier` verified. Raises OSError."""
+    directories = ledger_directories(volume, recorded_lineage(volume, number))
+    return survey_on_volume(volume, read_lineage(directories), say, reading or Reading(), earlier=earlier)
 
 
 def _summary(volume: Path, numbers: list[int]) -> ManifestSummary:

@@ -1,4 +1,4 @@
-"""Runs the commands of docs/runbooks/README.md and docs/runbooks/approval-required.md against a running network."""
+"""Runs the commands of the runbooks README.md, quorum-suspected.md and approval-required.md on a running network."""
 
 from __future__ import annotations
 
@@ -39,6 +39,13 @@ async def test_runbook_commands_assess_pause_and_approve_a_recovery(world: World
     assert f"{world.watch.status['reason']}: {world.watch.status['message']}" in output
     assert world.watch.status["nextStep"] in output
     triage.finish()
+
+    suspected = Reading("runbooks/quorum-suspected.md", __file__)
+    status = await asyncio.to_thread(terminal.follow, suspected.section("Find out why the nodes do not respond"))
+    assert world.watch.status["reason"] in status
+    settings = suspected.section("Check what the standing approval would do")
+    assert '"mode":' in await asyncio.to_thread(terminal.follow, settings)
+    suspected.finish()
 
     assert "kubectl ccf recovery approve bank" in await follow("Approval is required (ApprovalRequired)")
     seen = await follow("1. Assess the possible loss")

@@ -74,7 +74,7 @@ def test_the_triage_page_has_the_anchors_that_the_chart_value_runbook_url_needs(
 
 
 def test_runbook_enum_matches_the_pages_alerts_and_reasons() -> None:
-    assert {*Runbook, "recover-by-hand.md", "agent-refused.md"} == set(PAGES)
+    assert {*Runbook, "recover-by-hand.md", "agent-refused.md", "find-out-what-was-lost.md"} == set(PAGES)
     assert {one.path for one in Runbook} == {*ALERTS.values(), *(m.runbook.path for m in MEANINGS if m.runbook)}
 
 

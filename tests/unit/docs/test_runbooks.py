@@ -20,14 +20,25 @@ FIRST_SCREEN = 24
 """The number of lines in a standard terminal."""
 
 
+def rules_of(chart: str) -> list[dict]:
+    files = (ROOT / "charts" / chart).glob("*alerts.yaml")
+    return [rule for file in files for group in yaml.safe_load(file.read_text())["groups"] for rule in group["rules"]]
+
+
 def alerts_of(chart: str) -> dict[str, str]:
     """Return the path of each alert's runbook."""
-    files = (ROOT / "charts" / chart).glob("*alerts.yaml")
-    groups = [group for file in files for group in yaml.safe_load(file.read_text())["groups"]]
-    return {rule["alert"]: rule["annotations"]["runbook_url"] for group in groups for rule in group["rules"]}
+    return {rule["alert"]: rule["annotations"]["runbook_url"] for rule in rules_of(chart)}
+
+
+def fires_for_many_reasons(rule: dict) -> bool:
+    """Return whether the first metric of an alert describes the state of the whole network, as a reason does."""
+    metric = re.findall(r"ccf_\w+|container_\w+", rule["expr"])[0]
+    return metric.removeprefix("ccf_network_") in ("phase", "quorum", "required_action", "outage", "nodes_missing")
 
 
 ALERTS, AGENT_ALERTS = alerts_of("ccf-operator"), alerts_of("ccf-member-agent")
+BROAD_ALERTS = [rule["alert"] for rule in rules_of("ccf-operator") if fires_for_many_reasons(rule)]
+RUNBOOK_OF_REASON = {meaning.reason.value: meaning.runbook for meaning in MEANINGS if meaning.runbook}
 
 
 def triage_table(heading: str) -> set[tuple[str, str]]:
@@ -59,6 +70,41 @@ def test_the_triage_table_matches_the_alerts() -> None:
     assert triage_table("Alerts of a member agent") == set(AGENT_ALERTS.items())
 
 
+def test_a_reason_has_the_same_runbook_in_every_phase() -> None:
+    assert {(m.reason.value, m.runbook) for m in MEANINGS if m.runbook} == set(RUNBOOK_OF_REASON.items())
+
+
+def test_an_alert_that_is_named_after_a_reason_has_the_runbook_of_that_reason() -> None:
+    named = {f"CCF{reason}": page.path for reason, page in RUNBOOK_OF_REASON.items() if f"CCF{reason}" in ALERTS}
+    assert named
+    assert named == {alert: ALERTS[alert] for alert in named}
+
+
+@pytest.mark.parametrize("alert", BROAD_ALERTS)
+def test_an_alert_for_many_reasons_leads_to_the_triage_table(alert: str) -> None:
+    assert "](README.md#runbooks-by-reason)" in (ROOT / ALERTS[alert]).read_text()
+
+
+@pytest.mark.parametrize("path", sorted({ALERTS[alert] for alert in (*BROAD_ALERTS, "CCFArchiveFailing")}))
+def test_the_runbook_of_an_alert_sends_each_reason_to_the_runbook_that_the_status_names(path: str) -> None:
+    rows = re.findall(r"^ *\| (`.+?) \| (.+) \|$", (ROOT / path).read_text(), re.MULTILINE)
+    misdirected = [
+        reason
+        for names, action in rows
+        for reason in re.findall(r"`(\w+)`", names)
+        if (runbook := RUNBOOK_OF_REASON.get(reason)) and runbook.path != path and f"]({runbook.value}" not in action
+    ]
+    assert misdirected == []
+
+
+def test_a_replaced_site_has_one_runbook_after_a_failover_and_after_a_switchover() -> None:
+    assert runbook_of(Phase.BLOCKED, Reason.SUPERSEDED) is runbook_of(Phase.BLOCKED, Reason.HANDED_OVER)
+
+
+def test_the_triage_page_links_to_every_runbook() -> None:
+    assert [page for page in PAGES if f"]({page})" not in TRIAGE] == []
+
+
 def test_the_agents_runbook_has_one_row_for_each_check() -> None:
     text = (RUNBOOKS / "agent-refused.md").read_text()
     table = text.partition("\n| Check |")[2].partition("\n\n")[0]
@@ -74,8 +120,10 @@ def test_the_triage_page_has_the_anchors_that_the_chart_value_runbook_url_needs(
 
 
 def test_runbook_enum_matches_the_pages_alerts_and_reasons() -> None:
-    assert {*Runbook, "recover-by-hand.md", "agent-refused.md", "find-out-what-was-lost.md"} == set(PAGES)
-    assert {one.path for one in Runbook} == {*ALERTS.values(), *(m.runbook.path for m in MEANINGS if m.runbook)}
+    without_reason = {"recover-by-hand.md", "agent-refused.md", "failover.md", "find-out-what-was-lost.md"}
+    assert {*Runbook, *without_reason} == set(PAGES)
+    linked = {*ALERTS.values(), *(runbook.path for runbook in RUNBOOK_OF_REASON.values())}
+    assert {one.path for one in Runbook} == {*linked, Runbook.CLUSTER_LOST.path}  # for an unclaimed archive
 
 
 @pytest.mark.parametrize("runbook", Runbook)

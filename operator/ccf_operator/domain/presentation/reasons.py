@@ -32,7 +32,7 @@ class Health(StrEnum):
 
 
 class Runbook(StrEnum):
-    """The pages in `docs/runbooks` that a reason or an alert refers to. Each value is a file name."""
+    """The pages in `docs/runbooks` that the status or an alert refers to. Each value is a file name."""
 
     APPROVAL_REQUIRED = "approval-required.md"
     ARCHIVE_AND_FAILOVER = "archive-and-failover.md"
@@ -43,7 +43,6 @@ class Runbook(StrEnum):
     CLIENTS_FAILING = "clients-failing.md"
     CLUSTER_LOST = "cluster-lost.md"
     DRILL_LEFT_BEHIND = "drill-left-behind.md"
-    FAILOVER = "failover.md"
     LEDGER_DAMAGED = "ledger-damaged.md"
     LEDGER_NOT_SYNCED = "ledger-not-synced.md"
     PODS_UNPROTECTED = "pods-unprotected.md"
@@ -59,6 +58,7 @@ class Runbook(StrEnum):
     RECOVERY_IN_PROGRESS = "recovery-in-progress.md"
     SERVICE_UNAVAILABLE = "service-unavailable.md"
     STATUS_OUTDATED = "status-outdated.md"
+    SUPERSEDED = "superseded.md"
     TWO_SERVICES = "two-services.md"
     VOLUME_FILLING = "volume-filling.md"
     VOLUMES_AT_RISK = "volumes-at-risk.md"
@@ -286,8 +286,9 @@ MEANINGS: tuple[Meaning, ...] = (
         "The operator has seen no quorum for `spec.recovery.quorumLossWindow`, but it has no proof that the quorum is "
         "lost.",
         "If the kubelets report the nodes as running, check the network first. Otherwise, check their Kubernetes "
-        "nodes and taint those that are permanently down. You can also start a recovery, which terminates all nodes. "
-        "`nextStep` has the commands.",
+        "nodes. Wait for those that will return with their disks, and taint only those that are permanently down. A "
+        "taint or a recovery that you start can lose the transactions that only an unread disk has. `nextStep` has the "
+        "commands.",
         runbook=Runbook.QUORUM_SUSPECTED,
     ),
     Meaning(
@@ -566,7 +567,8 @@ MEANINGS: tuple[Meaning, ...] = (
         (Phase.BLOCKED,),
         Health.PERSON,
         "The recovery cannot claim the archive, so another site may have taken over.",
-        "Restore access to the archive. If no other site was promoted, you can approve the recovery instead.",
+        "Restore access to the archive. If no other site was promoted, you can approve the recovery instead, which "
+        "loses the transactions that only the archive has.",
         runbook=Runbook.ARCHIVE_AND_FAILOVER,
     ),
     Meaning(
@@ -583,15 +585,16 @@ MEANINGS: tuple[Meaning, ...] = (
         Health.PERSON,
         "A switchover has handed the service over to another site.",
         "Set `spec.standby` to follow that site.",
-        runbook=Runbook.FAILOVER,
+        runbook=Runbook.SUPERSEDED,
     ),
     Meaning(
         Reason.SUPERSEDED,
         (Phase.BLOCKED,),
         Health.PERSON,
-        "Another site owns the archive. This site stops its nodes, does not recover, and keeps its volumes.",
-        "If this network replaces a lost one, fail over. Otherwise, delete it, or set `spec.standby` to follow.",
-        runbook=Runbook.CLUSTER_LOST,
+        "Another network owns the archive. This network stops its nodes, does not recover, and keeps its volumes.",
+        "If this network replaces a lost one, fail over. Otherwise, set `spec.standby` to follow the owner, or retire "
+        "this network. Keep its PVCs, which may hold the only copy of lost transactions.",
+        runbook=Runbook.SUPERSEDED,
     ),
     Meaning(
         Reason.VOLUMES_TAKEN,
@@ -616,7 +619,7 @@ MEANINGS: tuple[Meaning, ...] = (
         Health.PERSON,
         "Committed transactions may be missing from the recovered ledger, or `spec.recovery.mode` is `Manual`. "
         "`status.attempt.possibleLoss` lists what may be missing.",
-        "Bring back the missing volumes, or approve the recovery with `kubectl ccf recovery approve`.",
+        "Bring back the missing volumes, or accept the possible loss with `kubectl ccf recovery approve`.",
         runbook=Runbook.APPROVAL_REQUIRED,
     ),
     Meaning(

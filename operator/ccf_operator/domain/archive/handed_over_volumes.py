@@ -45,4 +45,13 @@ def is_handed_over(claim: ClaimView, current: ArchiveMemory, recoveries: int) ->
     is_same_archive = memory.location == current.location and set(memory.owners) <= set(current.owners)
     if ledger.kept_generations or not is_same_archive:
         return False
-    return ledger.recovery_count <= memory.handed_over < recoveries
+    return is_in_handover(claim) and memory.handed_over < recoveries
+
+
+def is_in_handover(claim: ClaimView) -> bool:
+    """Return whether a handover included the latest ledger on this PVC."""
+    ledger = annotation_on(claim)
+    memory = memory_on(claim)
+    if ledger is None or memory is None or memory.handed_over is None:
+        return False
+    return ledger.recovery_count <= memory.handed_over

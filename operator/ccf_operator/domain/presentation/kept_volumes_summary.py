@@ -1,0 +1,30 @@
+"""Builds the note about the PVCs that a standby or a superseded network must keep."""
+
+from __future__ import annotations
+
+from ccf_operator.domain.archive.giving_way import is_stopped_copy
+from ccf_operator.domain.archive.kept_volumes import kept_volumes
+from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.presentation.message import listed
+from ccf_operator.domain.presentation.takeover_summary import has_no_other_site
+
+
+def describe_kept_volumes(context: ReadOnlyContext) -> str | None:
+    """Name the PVCs that may hold lost transactions, unless this network is about to recover from them."""
+    status = context.status
+    if not (status.is_standby or status.is_superseded) or status.promotion is not None:
+        return None
+    if is_stopped_copy(context) and has_no_other_site(context.site):
+        return None
+    places = [_describe_place(name, generations) for name, generations in kept_volumes(context).items()]
+    if not places:
+        return None
+    return (
+        f"Keep {listed('PVC', places)}, which may hold the only copy of lost transactions. To read them, see "
+        "docs/runbooks/find-out-what-was-lost.md."
+    )
+
+
+def _describe_place(volume: str, generations: list[int]) -> str:
+    directories = ", ".join(f"gen-{number}" for number in generations)
+    return f"{volume} ({directories})" if directories else volume

@@ -37,6 +37,7 @@ from ccf_operator.domain.presentation import (
 from ccf_operator.domain.presentation.crash_summary import add_crashes
 from ccf_operator.domain.presentation.deadline_advice import add_deadlines
 from ccf_operator.domain.presentation.fallbacks import describe_fallbacks
+from ccf_operator.domain.presentation.kept_volumes_summary import describe_kept_volumes
 from ccf_operator.domain.presentation.label_advice import add_refused_labels
 from ccf_operator.domain.presentation.long_waits import add_long_wait
 from ccf_operator.domain.presentation.machine_advice import is_stuck_terminating, restart_machines
@@ -89,7 +90,7 @@ def with_obstacles(state: PhaseState, message: Message) -> Message:
     # These come last, because their steps would otherwise hide the advice for an obstacle.
     message = add_long_wait(state, replace(message, problem=problem))
     message = active_site_summary.add_missing_archive(context, message)
-    message = message.with_details(active_site_summary.describe_lost_bucket(context))
+    message = message.with_details(active_site_summary.describe_lost_bucket(context), describe_kept_volumes(context))
     message = add_stall(state.facts, message)
     message = add_crashes(context, message)
     message = add_deadlines(context, message)

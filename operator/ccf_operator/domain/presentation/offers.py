@@ -176,6 +176,15 @@ def edit(namespace: str, kind: str, name: str) -> Offer:
     return Offer(kubectl_command("edit", kind, name, namespace=namespace), LOSES_NOTHING)
 
 
+def update_secret(context: ReadOnlyContext, secret: str, source: str) -> Offer:
+    """Set keys of a Secret. `source` is the argument of `kubectl create secret generic` that reads them."""
+    kubectl = commands_for(context).kubectl
+    create = kubectl("create", "secret", "generic", secret, source, "--dry-run=client", "-o", "yaml")
+    # Unlike a client-side apply, this does not copy the values to an annotation.
+    apply = kubectl("apply", "--server-side", "--force-conflicts", "-f", "-")
+    return Offer(f"{create} | {apply}", Harmless("This command loses no data. The operator retries automatically."))
+
+
 # The spec
 
 

@@ -78,6 +78,7 @@ class Connection(StoreClient):
         super().__init__(cast(Any, None), [cast(Any, self)])
         self.bucket, self.is_down = bucket, False
         self.is_read_only = False
+        self.refuses_login = False
         self.next_uploads: list[Upload] = []
         self.requests = Counter[str]()
 
@@ -90,7 +91,7 @@ class Connection(StoreClient):
         self.requests[method] += 1
         if self.is_down:
             raise StoreFailed(Failure.STORE_UNREACHABLE, f"The storage request for {path} failed.")
-        if self.is_read_only and method in ("PUT", "DELETE"):
+        if self.refuses_login or (self.is_read_only and method in ("PUT", "DELETE")):
             raise StoreFailed(Failure.ACCESS_DENIED, f"The storage denied the request for {path}.", 403)
 
     def pages(self, directory: str, after: str | None = None) -> Iterator[list[Listed]]:

@@ -5325,6 +5325,9 @@ spec:
                       problem:
                         description: Internal.
                         type: string
+                      failure:
+                        description: Internal.
+                        type: string
                       txID:
                         description: Internal.
                         type: string
@@ -6123,6 +6126,9 @@ spec:
                         type: string
                         format: date-time
                       problem:
+                        description: Internal.
+                        type: string
+                      failure:
                         description: Internal.
                         type: string
                       lossless:

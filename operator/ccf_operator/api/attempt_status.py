@@ -411,11 +411,19 @@ class ArchiveClaim(StatusModel):
     state: ArchiveClaimState = Field(default=ArchiveClaimState.PENDING, description="State of the claim.")
     since: Moment = Field(description="Time when the claim was last requested or confirmed, or failed.")
     problem: str | None = Field(default=None, description="Why the claim or the handover last failed.")
+    failure: Internal[str | None] = Field(
+        default=None, description="Storage failure behind `problem` or `fetchProblem`, such as AccessDenied."
+    )
     tx_id: RecordedTxID | None = Field(default=None, alias="txID", description="Last archived TxID of the service.")
     epoch: Internal[int | None] = Field(default=None, description="Epoch in which the winner was chosen.")
     later_service: str | None = Field(default=None, description="Key fingerprint of a later service in the archive.")
     volume: str | None = Field(default=None, description="PVC to which the archive is copied.")
     fetch_problem: str | None = Field(default=None, description="Why that copy last failed.")
+
+    @property
+    def latest_problem(self) -> str | None:
+        """Why the attempt cannot use the archive, if it cannot."""
+        return self.fetch_problem or self.problem
 
 
 class RecoveryBase(StatusModel):

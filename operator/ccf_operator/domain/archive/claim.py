@@ -140,6 +140,7 @@ def updated_archive_claim(context: ReadOnlyContext) -> ArchiveClaim:
     if (problem := archive_claim_obstacle(context)) is not None:
         if claim.state is not ArchiveClaimState.WAIVED:
             claim.state, claim.problem = ArchiveClaimState.FAILED, problem
+            claim.failure = None
         return claim
     if context.status.archive is not None and is_just_promoted(context):
         claim.state, claim.tx_id = ArchiveClaimState.CONFIRMED, context.status.archive.tx_id
@@ -148,6 +149,7 @@ def updated_archive_claim(context: ReadOnlyContext) -> ArchiveClaim:
     confirmed_at = confirmation_time(pod, now)
     if (report := pod.final) is not None and confirmed_at is not None and now - confirmed_at <= VALID_FOR:
         claim.state, claim.since, claim.problem = ArchiveClaimState.CONFIRMED, confirmed_at, None
+        claim.failure = None
         if report.service == attempt.base_service:
             claim.tx_id = report.tx_id
         elif report.recovery_count is not None and report.recovery_count >= attempt.base_recovery_count:
@@ -163,7 +165,9 @@ def _unconfirmed(context: ReadOnlyContext, known: ArchiveClaim, pod: ArchivePod)
     if (last := context.observation.archive) is not None and last.service == attempt.base_service:
         claim.tx_id = claim.tx_id or last.tx_id
     failure = failure_of(context, pod)
-    claim.problem = failure or _clock_problem(pod, now) or claim.problem
+    if (problem := failure or _clock_problem(pod, now)) is not None:
+        claim.problem = problem
+        claim.failure = pod.store_failure
     if claim.state is ArchiveClaimState.CONFIRMED and now - claim.since > VALID_FOR:
         claim.state, claim.since = ArchiveClaimState.PENDING, now
     # Without a site, a failed claim does not hold the recovery, so the pod is retried first.

@@ -8,10 +8,12 @@ from datetime import datetime, timedelta
 
 from ccf_operator.api.archive import ArchiveCondition, ArchiveReason, CCFArchiveSpec, CCFArchiveStatus
 from ccf_operator.api.health import HealthCondition
+from ccf_operator.api.restore_status import SearchResult
 from ccf_operator.api.site_status import SiteRole
 from ccf_operator.api.spec import AccessMode
 from ccf_operator.api.status import Condition, NetworkStatus, transition_time
 from ccf_operator.contract.archive import ArchiveReport, Ownership, Result
+from ccf_operator.contract.backup_report import Failure
 from ccf_operator.domain.archive.archiver import has_service_to_archive
 from ccf_operator.domain.archive.pods import final_report
 from ccf_operator.domain.archive.standby import (
@@ -22,10 +24,12 @@ from ccf_operator.domain.archive.standby import (
     name_conflict,
     reported_silence,
 )
+from ccf_operator.domain.archive.store_access import RETRIES, describe_repair
 from ccf_operator.domain.clock.future_times import without_future_times
 from ccf_operator.domain.helper_pods.outcome import describe_exit
 from ccf_operator.domain.helper_pods.policy import Kind, kind_of
 from ccf_operator.domain.observation import PodView
+from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.names import STAGE_PORT
 
 TOLERATED_LAG = timedelta(seconds=30)
@@ -73,7 +77,7 @@ def archive_status(facts: ArchiveFacts) -> CCFArchiveStatus:
     pods = [(pod, _report(facts, pod)) for pod in facts.pods if kind_of(pod) is kind and not pod.deleting]
     reports = [report for _, report in pods if report is not None]
     status = _with_reported_position(status, reports)
-    problem = _problem(facts, pods)
+    problem = _failure_in_network(facts) or _problem(facts, pods)
     if (latest := latest_ownership(reports)) is not None:
         status.active_site = latest.active_site if latest.owner.name else None
         if facts.role is SiteRole.STANDBY:
@@ -149,10 +153,39 @@ def _why_unused(facts: ArchiveFacts) -> tuple[str, str] | None:
     if facts.role is SiteRole.SUPERSEDED:
         return ArchiveReason.SUPERSEDED, f"Another CCFNetwork owns the archive. See the status of {network}."
     if facts.network.is_unclaimed:
-        return ArchiveReason.NOT_OWNED, f"Another CCFNetwork owns the archive. See the status of {network}."
+        not_owned = ArchiveReason.NOT_OWNED, f"Another CCFNetwork owns the archive. See the status of {network}."
+        return _failure_in_network(facts) or not_owned
     if facts.role is SiteRole.ACTIVE and not has_service_to_archive(facts.network):
-        return ArchiveReason.WAITING, f"Archiving starts when the new or recovered service of {network} opens."
+        waiting = ArchiveReason.WAITING, f"Archiving starts when the new or recovered service of {network} opens."
+        return _failure_in_network(facts) or waiting
     return None
+
+
+def _failure_in_network(facts: ArchiveFacts) -> tuple[str, str] | None:
+    """Return the reason and the message if a takeover, a recovery or a new network cannot use the archive.
+
+    Their pods exit and are replaced, so only the network's status has a lasting record of the failure.
+    """
+    network = facts.network
+    if network is None:
+        return None
+    if (promotion := network.promotion) is not None and promotion.problem is not None:
+        return _describe_failure(facts, promotion.failure or Result.FAILED, promotion.problem)
+    claim = network.attempt.claim if network.attempt is not None else None
+    if claim is not None and claim.latest_problem is not None:
+        return _describe_failure(facts, claim.failure or Result.FAILED, claim.latest_problem)
+    for search in network.backup_searches or ():
+        if search.archive is not None and search.result is SearchResult.FAILED:
+            # A search reports no kind of failure, and a wrong Secret is a likely cause.
+            return Result.FAILED, join_sentences(search.message, describe_repair(facts.spec.destination, None))
+    return None
+
+
+def _describe_failure(facts: ArchiveFacts, reason: str, problem: str) -> tuple[str, str]:
+    """Return the reason and the message for a failure. A refused login also gets its repair."""
+    if reason != Failure.ACCESS_DENIED:
+        return reason, problem
+    return reason, join_sentences(problem, describe_repair(facts.spec.destination, reason), RETRIES)
 
 
 def _report(facts: ArchiveFacts, pod: PodView) -> ArchiveReport | None:
@@ -165,7 +198,7 @@ def _problem(facts: ArchiveFacts, pods: Sequence[tuple[PodView, ArchiveReport | 
     """Return the reason and the message if a pod has failed or has no position in the archive yet."""
     for pod, report in pods:
         if report is not None and report.error is not None:
-            return report.failure or report.result, f"Pod {pod.name}: {report.error}"
+            return _describe_failure(facts, report.failure or report.result, f"Pod {pod.name}: {report.error}")
     for pod, report in pods:
         if report is None and pod.scanner.running:
             return ArchiveReason.STARTING, f"Pod {pod.name} does not respond to the operator on port {STAGE_PORT}."

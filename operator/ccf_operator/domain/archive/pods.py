@@ -40,6 +40,11 @@ class ArchivePod:
     """The final report or else the polled one, which is not authenticated."""
 
     @property
+    def store_failure(self) -> Failure | None:
+        """The failure of the object storage in the latest report, if there is one."""
+        return self.latest.failure if self.latest is not None else None
+
+    @property
     def done_at(self) -> datetime | None:
         """When the pod completed its task, if it did."""
         if self.pod is None or self.final is None or self.final.result is not Result.DONE:

@@ -219,7 +219,7 @@ def _claimed(context: ReadOnlyContext, before: SiteStatus, report: ArchiveReport
     promotion = before.promotion.model_copy()
     promotion.claimed_at = context.now
     promotion.service = report.service
-    promotion.problem = None
+    promotion.problem = promotion.failure = None
     promotion.lossless = report.ownership.is_lossless
     promotion.is_unprotected = report.is_unprotected
     site = before.model_copy(update={"promotion": promotion, "tx_id": report.tx_id, "epoch": report.ownership.epoch})

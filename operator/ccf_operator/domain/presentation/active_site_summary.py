@@ -15,6 +15,7 @@ from ccf_operator.domain.presentation.message import (
     listed,
     optional,
 )
+from ccf_operator.domain.presentation.store_advice import repair_archive
 
 _RETRIES = Step("If you can, fix the cause. The operator retries automatically.")
 
@@ -47,7 +48,8 @@ def awaiting_archive(context: ReadOnlyContext) -> Message:
     if attempt.reason is Reason.ARCHIVE_UNREACHABLE:
         fenced = "the original network is fenced, and that " if context.status.copied_from else ""
         text = f"Only if you accept that loss, and have checked that {fenced}no other site was promoted, run:"
-        advice = for_decision(Action.APPROVE, _RETRIES, decision_step(context, text, Action.APPROVE, attempt.token))
+        repair = repair_archive(context, claim.failure if claim is not None else None)
+        advice = for_decision(Action.APPROVE, repair, decision_step(context, text, Action.APPROVE, attempt.token))
         message = Message(f"{subject} cannot claim the archive, so another site may have taken over.")
         return message.with_details(attempt.message).with_advice(advice)
     if attempt.reason is Reason.FETCHING_ARCHIVE and claim is not None:
@@ -62,7 +64,9 @@ def switching_over(context: ReadOnlyContext) -> Message:
     abort = decision_step(context, "To recover the service on this site instead, run:", Action.ABORT, attempt.token)
     if attempt.reason is Reason.SWITCHOVER_BLOCKED:
         message = Message(f"The switchover to site {attempt.to_site} is blocked.").with_details(attempt.message)
-        return message.with_advice(for_decision(Action.ABORT, _RETRIES, abort))
+        failure = attempt.claim.failure if attempt.claim is not None else None
+        repair = repair_archive(context, failure) if failure is not None else _RETRIES
+        return message.with_advice(for_decision(Action.ABORT, repair, abort))
     message = Message(f"The operator is handing the complete ledger over to site {attempt.to_site}.")
     return message.with_details(describe_live_nodes(context)).with_advice(optional(abort))
 

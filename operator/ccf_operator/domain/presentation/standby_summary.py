@@ -9,6 +9,7 @@ from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.site_status import SiteStatus
 from ccf_operator.api.status import StandbyColumns
+from ccf_operator.contract.backup_report import Failure
 from ccf_operator.domain.archive.pods import may_follow
 from ccf_operator.domain.archive.standby import (
     describe_handover,
@@ -25,6 +26,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.message import Message, Step, decision_step, for_person
 from ccf_operator.domain.presentation.offers import commands_for
+from ccf_operator.domain.presentation.store_advice import repair_archive
 from ccf_operator.domain.presentation.takeover_summary import RESTORE_AGAIN, advise_failover, has_no_other_site
 
 
@@ -38,10 +40,10 @@ def describe_standby(context: ReadOnlyContext, reason: Reason) -> Message:
         return message.with_advice(for_person(ActionKind.FIX_INPUTS, step))
     if site.promotion is not None and site.promotion.aborted_by is not None:
         message = Message("The failover is being aborted. The operator checks whether its claim reached the archive.")
-        advice = for_person(ActionKind.FIX_INPUTS, Step("Make sure that this site can read the bucket."))
+        advice = for_person(ActionKind.FIX_INPUTS, repair_archive(context, site.promotion.failure))
         return message.with_details(site.promotion.problem).with_advice(advice if site.promotion.problem else None)
     if site.promotion is not None and site.promotion.problem is not None:
-        steps = [Step("Make sure that this site can reach the bucket and may write to it. The operator retries.")]
+        steps = [repair_archive(context, site.promotion.failure)]
         if site.abort_token is not None:
             steps.append(decision_step(context, "To cancel the failover, run:", Action.ABORT, site.abort_token))
         message = Message("This site cannot take over, because its claim failed.").with_details(site.promotion.problem)
@@ -52,7 +54,8 @@ def describe_standby(context: ReadOnlyContext, reason: Reason) -> Message:
             "same destination here. A missing heartbeat does not prove that the site is fenced."
         )
         return Message(describe_silence(site.active_site, since)).with_advice(for_person(ActionKind.FIX_INPUTS, step))
-    if reason is Reason.NOT_FOLLOWING and site.token is not None and has_no_other_site(site):
+    may_fail_over = site.token is not None and has_no_other_site(site) and not _is_login_refused(context)
+    if reason is Reason.NOT_FOLLOWING and may_fail_over:
         message = Message("This network waits to take the archive over.").with_details(next(_problems(context), None))
         return message.with_advice(advise_failover(context, "To recover the service here, run:", RESTORE_AGAIN))
     return _describe_followers(context, site, reason)
@@ -71,6 +74,8 @@ def _describe_followers(context: ReadOnlyContext, site: SiteStatus, reason: Reas
         text = f"No volume has caught up with the archive of site {site.active_site}."
     message = Message(text).with_details(next(_problems(context), None), *_ignored_settings(context))
     message = _add_lost_volumes(context, message)
+    if reason is not Reason.FOLLOWING and _is_login_refused(context):
+        return message.with_advice(for_person(ActionKind.FIX_INPUTS, repair_archive(context, Failure.ACCESS_DENIED)))
     if is_archive_damaged(context):
         step = Step(
             "Correct the destination, restore the archive's objects, or wait for the active site to repair them. If "
@@ -84,6 +89,11 @@ def _describe_followers(context: ReadOnlyContext, site: SiteStatus, reason: Reas
     command = commands_for(context).kubectl("describe", "ccfarchives")
     step = Step("Resolve this problem. The operator retries automatically. To check the destination, run:", command)
     return message.with_advice(for_person(ActionKind.FIX_INPUTS, step) if reason is Reason.NOT_FOLLOWING else None)
+
+
+def _is_login_refused(context: ReadOnlyContext) -> bool:
+    """Return whether the object storage denies a follower access."""
+    return any(follower.store_failure is Failure.ACCESS_DENIED for follower in followers(context).values())
 
 
 def standby_columns(context: ReadOnlyContext) -> StandbyColumns | None:

@@ -13,6 +13,7 @@ from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.active_site_summary import describe_live_nodes
 from ccf_operator.domain.presentation.machine_advice import advise_on_machines
 from ccf_operator.domain.presentation.message import Message, Step, for_person, optional
+from ccf_operator.domain.presentation.store_advice import repair_archive
 from ccf_operator.domain.sentences import join_sentences
 
 _ONLY_IF_FENCED = "Continue only if the CCF nodes of the archive's owner have stopped and cannot restart."
@@ -94,7 +95,7 @@ def add_unclaimed_archive(context: ReadOnlyContext, message: Message) -> Message
         return message.followed_by(advice)
     if site.promotion.problem is None:
         return message.with_details("The operator is claiming the archive.")
-    repair = Step("Make sure that this site can reach the bucket and may write to it. The operator retries.")
+    repair = repair_archive(context, site.promotion.failure)
     return message.with_details(site.promotion.problem).followed_by(for_person(ActionKind.FIX_INPUTS, repair))
 
 

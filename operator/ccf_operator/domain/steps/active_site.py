@@ -63,7 +63,9 @@ def update_archive_claim(draft: Draft) -> None:
         volume.lineage, volume.service, volume.set_aside = list(annotation.lineage), annotation.service_key, None
         attempt.candidates.append(Candidate(volume=volume.name, claim_uid=volume.uid, lineage=list(volume.lineage)))
         claim.fetch_problem = None
-    claim.fetch_problem = fetch_failure(draft, pod) or claim.fetch_problem
+    if (problem := fetch_failure(draft, pod)) is not None:
+        claim.fetch_problem = problem
+        claim.failure = pod.store_failure
 
 
 def repeat_archive_claim(draft: Draft) -> None:
@@ -74,6 +76,7 @@ def repeat_archive_claim(draft: Draft) -> None:
     is_stale_waiver = claim.state is ArchiveClaimState.WAIVED and winner.planned_at > claim.since
     if is_stale_waiver or claim.state is ArchiveClaimState.CONFIRMED:
         claim.state, claim.since, claim.problem = ArchiveClaimState.PENDING, draft.now, None
+        claim.failure = None
         claim.epoch = site.memory.epoch if (site := draft.status.archive) and site.memory else None
 
 
@@ -102,7 +105,12 @@ def hand_over(draft: Draft) -> AttemptState:
     for record in draft.status.live_nodes():
         draft.stop_node(record, StopReason.LOSER)
     obstacle = archive_claim_obstacle(draft) if site_name(draft) else NEEDS_SITE
-    claim.problem = obstacle or failure_of(draft, handover_pod(draft)) or claim.problem
+    if obstacle is not None:
+        claim.problem = obstacle
+        claim.failure = None
+    elif (problem := failure_of(draft, pod := handover_pod(draft))) is not None:
+        claim.problem = problem
+        claim.failure = pod.store_failure
     if claim.problem is not None:
         return switchover_blocked(claim.problem)
     return AttemptState(AttemptPhase.RECOVERING, Reason.HANDING_OVER)

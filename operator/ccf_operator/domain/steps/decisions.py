@@ -113,7 +113,7 @@ def _carry_out(draft: Draft, ruling: rulings.Ruling) -> None:
             change_site(draft, PromotionBegan(promotion))
         case rulings.AbortPromotion(promotion, decision):
             promotion.aborted_by = decision
-            promotion.problem = None
+            promotion.problem = promotion.failure = None
         case AdoptVolumes():
             write_adoption(draft, ruling)
         case IgnoreVolumes(ignored, counters):

@@ -44,7 +44,9 @@ def read_promotion_claim(draft: Draft) -> None:
     pod = promotion_pod(draft)
     if promotion is None or pod is None:
         return
-    promotion.problem = failure_of(draft, pod) or promotion.problem
+    if (problem := failure_of(draft, pod)) is not None:
+        promotion.problem = problem
+        promotion.failure = pod.store_failure
     if (report := pod.final) is None:
         return
     found = report.ownership
@@ -71,7 +73,7 @@ def _promoted_event(draft: Draft, promotion: Promotion, report: ArchiveReport, *
 def _settle_abort(draft: Draft, promotion: Promotion, found: Ownership | None) -> None:
     if found is not None and found.owner.uid == draft.uid and found.awaits_service:
         _answer(draft, promotion.aborted_by, DecisionState.REFUSED, TOO_LATE_TO_ABORT)
-        promotion.aborted_by = promotion.problem = None
+        promotion.aborted_by = promotion.problem = promotion.failure = None
     else:
         message = "The failover is aborted. This site does not own the archive."
         _answer(draft, promotion.aborted_by, DecisionState.APPLIED, message)

@@ -1,5 +1,6 @@
 import pytest
 
+from ccf_operator.api.restore_status import BackupSearch
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.site_status import SiteStatus
 from ccf_operator.api.spec import AccessMode
@@ -73,6 +74,17 @@ def test_lag_grows_and_the_tx_id_stays_while_no_pod_reports(missing):
 def test_problem_of_a_working_pod_is_in_the_message():
     [ready] = status_after(reports={"p": report(problem="The snapshot is unusable.")}).conditions
     assert (ready.status, "snapshot is unusable" in ready.message) == ("True", True)
+
+
+def test_archiver_whose_login_is_refused_names_the_secret():
+    assert "refuses the credentials in Secret" in status_after(reports=DENIED).conditions[0].message
+
+
+def test_failed_search_of_a_new_network_is_reported_instead_of_waiting():
+    search = BackupSearch(archive="bank", pod="p", result="Failed", message="403 InvalidAccessKeyId", since=at(0))
+    found = status_after(network=NetworkStatus(backup_searches=[search]), pods=[])
+    assert state(found) == ("Stalled", "Failed", None)
+    assert "403 InvalidAccessKeyId" in found.conditions[0].message
 
 
 def test_restart_of_a_failing_pod_resets_neither_the_failure_nor_the_lag():

@@ -6231,6 +6231,9 @@ spec:
                       location:
                         description: Internal.
                         type: string
+                      owner:
+                        description: Internal.
+                        type: string
                       service:
                         description: Internal.
                         type: string

@@ -55,6 +55,7 @@ class ForeignArchive(StatusModel):
     """An archive that another network owns."""
 
     location: str = Field(description="Digest of its location.")
+    owner: str | None = Field(default=None, description="UID of the CCFNetwork that owns it.")
     service: str = Field(description="Key fingerprint of its latest service.")
     tx_id: RecordedTxID = Field(alias="txID", description="Its last transaction.")
     archived_at: Moment | None = Field(default=None, description="Time of that upload.")

@@ -15,6 +15,7 @@ from ccf_operator.api.status import Condition, NetworkStatus, transition_time
 from ccf_operator.contract.archive import ArchiveReport, Ownership, Result
 from ccf_operator.contract.backup_report import Failure
 from ccf_operator.domain.archive.archiver import has_service_to_archive
+from ccf_operator.domain.archive.foreign_owner import describe_foreign_owner
 from ccf_operator.domain.archive.pods import final_report
 from ccf_operator.domain.archive.standby import (
     describe_handover,
@@ -151,9 +152,9 @@ def _why_unused(facts: ArchiveFacts) -> tuple[str, str] | None:
             "network with ReadWriteOnce volumes, or back up to VolumeSnapshots."
         )
     if facts.role is SiteRole.SUPERSEDED:
-        return ArchiveReason.SUPERSEDED, f"Another CCFNetwork owns the archive. See the status of {network}."
+        return ArchiveReason.SUPERSEDED, f"{describe_foreign_owner(facts.network)} See the status of {network}."
     if facts.network.is_unclaimed:
-        not_owned = ArchiveReason.NOT_OWNED, f"Another CCFNetwork owns the archive. See the status of {network}."
+        not_owned = ArchiveReason.NOT_OWNED, f"{describe_foreign_owner(facts.network)} See the status of {network}."
         return _failure_in_network(facts) or not_owned
     if facts.role is SiteRole.ACTIVE and not has_service_to_archive(facts.network):
         waiting = ArchiveReason.WAITING, f"Archiving starts when the new or recovered service of {network} opens."

@@ -175,7 +175,10 @@ def _unclaimed(context: ReadOnlyContext, site: SiteStatus, report: ArchiveReport
 def _foreign_archive(report: ArchiveReport, location: str | None) -> ForeignArchive | None:
     if location is None or report.service is None or report.tx_id is None:
         return None
-    return ForeignArchive(location=location, service=report.service, txID=report.tx_id, archived_at=report.archived_at)
+    owner = report.ownership.owner.uid if report.ownership is not None else None
+    return ForeignArchive(
+        location=location, owner=owner, service=report.service, txID=report.tx_id, archived_at=report.archived_at
+    )
 
 
 def _no_longer_unclaimed(context: ReadOnlyContext, before: SiteStatus, *, is_owner: bool) -> SiteStatus:

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from ccf_operator.domain.archive.giving_way import is_stopped_copy
 from ccf_operator.domain.archive.kept_volumes import kept_volumes
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation.message import listed
-from ccf_operator.domain.presentation.takeover_summary import has_no_other_site
+from ccf_operator.domain.presentation.takeover_summary import may_replace_owner
 
 
 def describe_kept_volumes(context: ReadOnlyContext) -> str | None:
@@ -14,7 +13,7 @@ def describe_kept_volumes(context: ReadOnlyContext) -> str | None:
     status = context.status
     if not (status.is_standby or status.is_superseded) or status.promotion is not None:
         return None
-    if is_stopped_copy(context) and has_no_other_site(context.site):
+    if may_replace_owner(context):
         return None
     places = [_describe_place(name, generations) for name, generations in kept_volumes(context).items()]
     if not places:

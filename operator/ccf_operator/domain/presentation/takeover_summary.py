@@ -5,6 +5,7 @@ from __future__ import annotations
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.site_status import UNNAMED_SITE, SiteStatus
+from ccf_operator.domain.archive.foreign_owner import Owner, describe_foreign_owner, foreign_owner
 from ccf_operator.domain.archive.giving_way import describe_takeover, is_stopped_copy, may_leave_archive
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions.failover import failover_obstacle
@@ -17,6 +18,7 @@ from ccf_operator.domain.presentation.store_advice import repair_archive
 from ccf_operator.domain.sentences import join_sentences
 
 _ONLY_IF_FENCED = "Continue only if the CCF nodes of the archive's owner have stopped and cannot restart."
+_IS_EXPECTED = "If this network replaces a lost one, this is the expected step before a failover."
 _OTHER_PREFIX = "set spec.destination.prefix of the CCFArchive to an unused prefix"
 RESTORE_AGAIN = Step(f"If this is a test copy, delete it with its PVCs, {_OTHER_PREFIX}, and restore it again.")
 
@@ -40,9 +42,11 @@ def superseded(context: ReadOnlyContext) -> Message:
     message = Message(describe_takeover(site))
     if site.promotion is not None:
         advice = optional(Step("The takeover continues automatically."))
+    elif may_replace_owner(context):
+        advice = _advise_copy(context)
+        message = _describe_copy(context)
     else:
-        replaces_owner = is_stopped_copy(context) and has_no_other_site(site)
-        advice = _advise_copy(context) if replaces_owner else _advise_replaced(context)
+        advice = _advise_replaced(context)
         message = message.with_details("This site stops its nodes, does not recover, and keeps its volumes.")
     if running := [record for record in context.status.live_nodes() if may_be_running(record)]:
         wait = Step("All nodes must terminate first. If they do not, continue below.")
@@ -55,6 +59,19 @@ def has_no_other_site(site: SiteStatus) -> bool:
     return site.site is None or site.active_site in (site.site, UNNAMED_SITE)
 
 
+def may_replace_owner(context: ReadOnlyContext) -> bool:
+    """Return whether this is a restored network whose way forward is a failover, and not a standby."""
+    return is_stopped_copy(context) and has_no_other_site(context.site)
+
+
+def _describe_copy(context: ReadOnlyContext) -> Message:
+    is_surprising = foreign_owner(context.status) is Owner.OTHER
+    return Message(describe_foreign_owner(context.status)).with_details(
+        "That network may already run the service." if is_surprising else _IS_EXPECTED,
+        "This network keeps its volumes and runs no nodes until a failover, so that it cannot fork the ledger.",
+    )
+
+
 def _advise_copy(context: ReadOnlyContext) -> Message:
     test_copy = Step(f"If this is a test copy of a network that still runs, {_OTHER_PREFIX} instead.")
     text = "To take the archive over and recover the service here, run:"
@@ -62,11 +79,17 @@ def _advise_copy(context: ReadOnlyContext) -> Message:
 
 
 def _advise_replaced(context: ReadOnlyContext) -> Message:
-    take_back = Step("If the archive's owner does not exist or is fenced, a Failover decision takes the archive over.")
+    take_back = Step(
+        "Only if the archive's owner does not exist or is fenced, a Failover decision takes the archive back. That "
+        "loses the transactions that the owner did not archive."
+    )
     if is_stopped_copy(context):  # A network that was replaced gets no command to paste, because its successor runs.
         take_back = failover_step(context, "If that site is lost, take the archive over:")
     if not context.status.is_site or context.site.active_site in (context.site.site, UNNAMED_SITE):
-        keep = Step("If the service runs elsewhere, leave this network stopped, or delete it.")
+        keep = Step(
+            "Keep this network stopped, and keep its PVCs. When the service runs elsewhere, you can delete the "
+            "CCFNetwork, which keeps the PVCs. Do not delete the namespace."
+        )
         return for_person(ActionKind.FIX_INPUTS, keep, take_back)
     if context.spec.standby:
         return optional(Step("This site becomes a standby after its nodes have terminated."), take_back)
@@ -81,8 +104,8 @@ def add_unclaimed_archive(context: ReadOnlyContext, message: Message) -> Message
     if site is None or site.unclaimed is None or context.status.outdated is not None:
         return message
     if context.status.service.opened_at is None:
-        problem = "The archive belongs to another CCFNetwork."
-        return _advise_empty(context).followed_by(message).with_details(message.problem, problem)
+        owner = describe_foreign_owner(context.status)
+        return _advise_empty(context).followed_by(message).with_details(message.problem, owner, _IS_EXPECTED)
     message = message.with_details(
         "Nothing is archived, because the network from which this one was restored still owns the archive. If that "
         "network returns, this one stops."

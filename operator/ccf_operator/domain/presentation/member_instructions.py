@@ -13,9 +13,13 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.message import Step
 from ccf_operator.domain.sentences import join_sentences
+from ccf_operator.model.txid import TxID
 
 _SHORT = 8
 """How many digits of a proposal ID appear in commands. The plugin accepts a prefix of the ID."""
+
+_AGENT_RUNBOOK = "docs/runbooks/agent-refused.md"
+_WITNESS = "--witness", "state.json"
 
 
 def opening(governance: GovernanceStatus) -> ProposalStatus | None:
@@ -58,8 +62,11 @@ def how_to_open(context: ReadOnlyContext, governance: GovernanceStatus | None, i
     """
     ack, open_service = offers.govern(context, "ack"), offers.open_service(context, "open")
     action = f"transition_service_to_open with {identities}"
+    with_agent = _vote_if_agent_refuses(context)
+    without_agent = " without an agent" if with_agent else ""
     propose = [
-        Step("To open the service, the members run this command one after another:", open_service),
+        *with_agent,
+        Step(f"To open the service, the members{without_agent} run this command one after another:", open_service),
         Step(f"Members who do not use the plugin propose and vote for {action}."),
     ]
     if governance is None:
@@ -78,8 +85,10 @@ def how_to_open(context: ReadOnlyContext, governance: GovernanceStatus | None, i
         return [*steps, Step(text, offers.govern(context, "withdraw", proposal.id[:_SHORT]))]
     return [
         *steps,
+        *with_agent,
         Step(
-            f"Each member who has not voted ({_listed(proposal.missing)}) can check the service and vote with:",
+            f"Each member{without_agent} who has not voted ({_listed(proposal.missing)}) can check the service and "
+            "vote with:",
             open_service,
         ),
         Step(
@@ -87,6 +96,40 @@ def how_to_open(context: ReadOnlyContext, governance: GovernanceStatus | None, i
             offers.open_service(context, "vote", proposal.id[:_SHORT], "yes"),
         ),
     ]
+
+
+def _end_of_lossy_recovery(context: ReadOnlyContext) -> TxID | None:
+    """Return the end of the recovered ledger, if an agent may have seen a later transaction."""
+    attempt = context.status.attempt
+    if attempt is None or attempt.winner is None or not attempt.approved_loss:
+        return None
+    return attempt.winner.tx_id
+
+
+def _vote_if_agent_refuses(context: ReadOnlyContext) -> list[Step]:
+    """Return the step for a member whose agent refuses. It accepts no failed check, because only the member may."""
+    end = _end_of_lossy_recovery(context)
+    if end is None:
+        return []
+    text = (
+        f"A member agent that saw a transaction later than {end} refuses this service, unless its policy accepts the "
+        f"loss. If your agent refuses, follow {_AGENT_RUNBOOK}, and decide yourself whether to accept the loss. To "
+        "check the service against a copy of your agent's state.json and then vote, run:"
+    )
+    return [Step(text, offers.open_service(context, "open", *_WITNESS))]
+
+
+def share_if_agent_refuses(context: ReadOnlyContext) -> list[Step]:
+    """Return the step for a recovery member whose agent refuses, if the recovery may have lost transactions."""
+    end = _end_of_lossy_recovery(context)
+    if end is None:
+        return []
+    text = (
+        f"A member agent that saw a transaction later than {end} submits no share, unless its policy accepts the loss. "
+        f"If your agent refuses and you accept the loss, reserve your share as {_AGENT_RUNBOOK} shows. Then copy the "
+        "agent's state.json again, and add the failed checks that you accept to this command:"
+    )
+    return [Step(text, offers.open_service(context, "submit-share", *_WITNESS))]
 
 
 def how_to_submit_shares(context: ReadOnlyContext, governance: GovernanceStatus | None) -> Step:

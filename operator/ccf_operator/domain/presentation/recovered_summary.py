@@ -21,6 +21,7 @@ from ccf_operator.domain.presentation.member_instructions import (
     how_to_open,
     how_to_submit_shares,
     proposals_so_far,
+    share_if_agent_refuses,
     shares_so_far,
 )
 from ccf_operator.domain.presentation.message import (
@@ -209,6 +210,7 @@ def _describe_awaited_step(context: ReadOnlyContext, service: ServiceView, await
             )
         case AwaitedStep.RECOVERY_SHARES:
             steps = [
+                *share_if_agent_refuses(context),
                 how_to_submit_shares(context, governance),
                 Step(f"The shares go to the primary, {primary}. If the primary changes, submit them again."),
             ]

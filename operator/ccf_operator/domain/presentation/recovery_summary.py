@@ -40,6 +40,7 @@ from ccf_operator.domain.presentation.network_advice import check_isolated_opera
 from ccf_operator.domain.presentation.obstacle_advice import step_for
 from ccf_operator.domain.presentation.silent_nodes_advice import advise_on_silent_nodes, describe_problems
 from ccf_operator.domain.presentation.stopped_nodes_advice import advise_on_returned_nodes
+from ccf_operator.domain.presentation.store_advice import repair_archive
 from ccf_operator.domain.quorum.quorum_loss import Deadlock
 from ccf_operator.domain.quorum.survivors import judge_deadlock
 from ccf_operator.domain.recovery.fencing import STOPPING
@@ -131,7 +132,8 @@ def awaiting_approval(context: ReadOnlyContext) -> Message:
         advice = advice.preceded_by(*check_operator_network(context, silent), otherwise)
     message = Message(f"Recovery attempt {attempt.number} {_why_blocked(attempt)}.")
     message = message.with_details(attempt.message, *_describe_failures(attempt), _describe_next_try(context))
-    if attempt.claim is not None and (problem := attempt.claim.fetch_problem or attempt.claim.problem):
+    if attempt.claim is not None and (problem := attempt.claim.latest_problem):
+        advice = advice.preceded_by(repair_archive(context, attempt.claim.failure))
         message = message.with_details("The operator could not read the archive, and keeps trying.", problem)
     return message.with_advice(advice)
 
@@ -223,7 +225,7 @@ def _repair_and_wait(context: ReadOnlyContext) -> list[Step]:
         return [*check_admission(context, unadmitted), wait]
     repair = "If you can, bring back the missing volumes or Kubernetes nodes"
     if context.status.copied_from is not None or context.status.promotion is not None:  # The old nodes stay fenced.
-        repair = f"If you can, {'restore access to the archive' if unread_archive(attempt) else 'use a later copy'}"
+        repair = f"If you {'cannot read the archive' if unread_archive(attempt) else 'can'}, use a later copy"
     if _failed_volumes(attempt):
         repair += ", or fix what made the candidates fail"
     writers = _unreported_writers(context)

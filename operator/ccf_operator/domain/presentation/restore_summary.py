@@ -9,7 +9,6 @@ from ccf_operator.api.decision import Action
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.restore_status import OrphanedVolumes, SearchResult
-from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.adoption.orphaned_volumes import (
     describe_missing,
     missing_ledgers,
@@ -33,6 +32,7 @@ from ccf_operator.domain.presentation.message import (
     optional,
 )
 from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
+from ccf_operator.domain.presentation.store_advice import repair_archive
 from ccf_operator.domain.restore.searches import is_restore_late
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.status_repair.rebuild_status import runs_without_status
@@ -53,7 +53,7 @@ def add_unrestored_backups(context: ReadOnlyContext, message: Message) -> Messag
     if not status.volumes or context.observation.status.outdated is not None or status.outdated is not None:
         return message
     if status.service.public_key is not None and not status.is_superseded and (warnings := opening_warnings(status)):
-        message = message.with_details(*warnings).preceded_by(*_instead_of_opening(status))
+        message = message.with_details(*warnings).preceded_by(*_instead_of_opening(context))
     is_harmless = source_result(status) in (SearchResult.PENDING, SearchResult.EMPTY, SearchResult.OWN)
     is_in_approval = status.adopted is not None and status.adopted.backups  # The approval reports the change.
     if not is_restore_late(context) or is_harmless or is_in_approval:
@@ -64,10 +64,14 @@ def add_unrestored_backups(context: ReadOnlyContext, message: Message) -> Messag
     return message.with_details(problem, *found).followed_by(optional(Step(f"{choice} {_RECREATE}")))
 
 
-def _instead_of_opening(status: NetworkStatus) -> Iterator[Step]:
+def _instead_of_opening(context: ReadOnlyContext) -> Iterator[Step]:
+    status = context.status
     if status.is_unclaimed:  # The failover takes the place of these steps.
         return
-    if any(search.archive and search.result is SearchResult.FOUND for search in status.backup_searches or ()):
+    in_archive = [search.result for search in status.backup_searches or () if search.archive]
+    if SearchResult.FAILED in in_archive:
+        yield repair_archive(context, None)
+    if SearchResult.FOUND in in_archive:
         yield Step("If another site runs the archived service, recreate this network with spec.standby.")
     yield Step(f"If you expect existing data, do not open this empty service. To restore a backup instead, {_RECREATE}")
 

@@ -2,11 +2,14 @@ import pytest
 
 from ccf_operator.api.archive import CCFArchiveSpec
 from ccf_operator.api.backup_location import BackupLocation
+from ccf_operator.api.restore_status import BackupSearch
 from ccf_operator.contract.backup_report import Failure
 from ccf_operator.domain.archive.store_access import describe_repair
 from ccf_operator.domain.observation import ArchiveView
+from ccf_operator.domain.presentation.message import Message
+from ccf_operator.domain.presentation.restore_summary import add_unrestored_backups
 from ccf_operator.domain.presentation.store_advice import repair_archive
-from support.domain.given import context, status
+from support.domain.given import at, context, status, volume
 
 SECRET = {"credentialsSecretRef": {"name": "keys"}}
 
@@ -51,3 +54,12 @@ def test_other_failure_names_the_secret_but_does_not_offer_to_replace_it(failure
 def test_refusal_behind_a_proxy_with_a_password_also_names_the_secret_of_the_proxy():
     proxy = {"url": "http://proxy.example:3128", "credentialsSecretRef": {"name": "proxy-login"}}
     assert "Secret proxy-login" in describe_repair(location(proxy=proxy), Failure.ACCESS_DENIED)
+
+
+def test_new_network_that_cannot_search_its_archive_names_the_secret_before_it_is_opened():
+    search = BackupSearch(archive="bank", pod="p", result="Failed", message="403", since=at(0))
+    unopened = status(backup_searches=[search], volumes=[volume("v")])
+    unopened.service.opened_at = None
+    archive = ArchiveView("bank", CCFArchiveSpec(network="bank", destination=location()))
+    message = add_unrestored_backups(context(unopened, archive=archive), Message())
+    assert "Secret keys" in message.steps[0].text

@@ -4,7 +4,7 @@ import pytest
 
 from ccf_operator.api.decision import Action
 from histories.sites.restore_steps import asks_for_failover, decide, new_cluster, open_without_bucket, original
-from model.steps.scenarios import reconcile_until
+from model.steps.scenarios import kill, reconcile_until
 from model.steps.site_steps import assert_follows, commit, fence, run, sites
 from support.domain.given_archive import status_after
 
@@ -103,3 +103,16 @@ def test_switchover_whose_handover_is_refused_names_the_secret():
     reconcile_until(east, lambda: east.status.reason == "SwitchoverBlocked")
     assert_repair_is_first(east)
     assert_ccfarchive_reports_it(east)
+
+
+def test_recovery_of_an_unclaimed_service_offers_the_repair_before_the_failover():
+    old, backup, _ = original("east")
+    fence(old)
+    site = open_without_bucket(new_cluster(old, backup))
+    site.connection.is_down = False
+    reconcile_until(site, lambda: site.status.is_unclaimed)
+    site.connection.refuses_login = True
+    kill(site)
+    reconcile_until(site, lambda: site.status.reason == "ArchiveUnreachable")
+    assert_repair_is_first(site)
+    assert site.status.next_step.index("ccf failover") < site.status.next_step.index("ccf recovery approve")

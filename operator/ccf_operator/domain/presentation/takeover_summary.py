@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.site_status import UNNAMED_SITE, SiteStatus
@@ -114,12 +116,22 @@ def add_unclaimed_archive(context: ReadOnlyContext, message: Message) -> Message
         advice = advise_failover(context, "To keep this ledger and take the archive over, run:")
         attempt = context.status.attempt
         if attempt is not None and attempt.reason is Reason.ARCHIVE_UNREACHABLE:  # A failover is safer than a waiver.
-            return advice.followed_by(message).with_details(message.problem)
+            return _with_failover_first(context, message, advice)
         return message.followed_by(advice)
     if site.promotion.problem is None:
         return message.with_details("The operator is claiming the archive.")
     repair = repair_archive(context, site.promotion.failure)
     return message.with_details(site.promotion.problem).followed_by(for_person(ActionKind.FIX_INPUTS, repair))
+
+
+def _with_failover_first(context: ReadOnlyContext, message: Message, failover: Message) -> Message:
+    """Put the failover before the other steps, except for a repair of the storage, which the failover needs too."""
+    claim = context.attempt.claim
+    if claim is not None and claim.failure is not None:
+        repair = repair_archive(context, claim.failure)
+        failover = failover.preceded_by(repair)
+        message = replace(message, steps=tuple(step for step in message.steps if step != repair))
+    return failover.followed_by(message).with_details(message.problem)
 
 
 def _advise_empty(context: ReadOnlyContext) -> Message:

@@ -31,6 +31,8 @@ def foreign_owner(status: NetworkStatus) -> Owner:
 
 def describe_foreign_owner(status: NetworkStatus) -> str:
     """Say that the archive is readable, so that another owner is not mistaken for a fault, and name that owner."""
+    if status.archive is None or status.archive.foreign is None:  # Only the PVCs remember the owner.
+        return "Another CCFNetwork owns the archive."
     owners = {
         Owner.ORIGINAL: "the original network, from which this one was restored",
         Owner.OTHER: "another CCFNetwork, which is not the one from which this one was restored",

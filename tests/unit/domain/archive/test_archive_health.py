@@ -126,3 +126,8 @@ def test_archive_of_another_network_is_stalled_and_shows_its_end(role, reason):
     site = SiteStatus(role=role, foreign={"location": "here", "service": "theirs", "txID": "2.34"})
     after = status_after(network=status(archive=site), pods=[])
     assert (state(after), str(after.tx_id)) == (("Stalled", reason, None), "2.34")
+
+
+def test_superseded_site_without_a_record_of_reading_the_archive_does_not_call_it_readable():
+    after = status_after(network=status(archive=SiteStatus(role="Superseded")), pods=[])
+    assert after.conditions[0].message.startswith("Another CCFNetwork owns the archive.")

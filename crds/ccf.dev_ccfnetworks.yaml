@@ -4647,6 +4647,11 @@ spec:
                     continuedBy:
                       description: Internal.
                       type: string
+                    archiveLineage:
+                      description: Internal.
+                      type: array
+                      items:
+                        type: integer
                     keptGenerations:
                       type: array
                       items:
@@ -5242,6 +5247,9 @@ spec:
                     description: Internal.
                     type: string
                     format: date-time
+                  isLossCertain:
+                    description: Internal.
+                    type: boolean
                   excluded:
                     type: array
                     items:
@@ -6456,6 +6464,34 @@ spec:
                       type: string
                     txID:
                       type: string
+                    service:
+                      description: Internal.
+                      type: string
+                    dataLoss:
+                      type: object
+                      properties:
+                        verdict:
+                          type: string
+                          enum:
+                          - RuledOut
+                          - Possible
+                          - Certain
+                          - Other
+                        cause:
+                          type: string
+                          enum:
+                          - CommitMissing
+                          - NotProven
+                          - DisksTrusted
+                          - ArchiveNotRead
+                          - EarlierAttempt
+                          - NotRecorded
+                          - Other
+                      required:
+                      - verdict
+                    discardedService:
+                      description: Internal.
+                      type: boolean
                     failedSnapshot:
                       type: integer
                     crash:
@@ -6485,6 +6521,10 @@ spec:
                           txID:
                             description: Internal.
                             type: string
+                    archiveCopies:
+                      type: array
+                      items:
+                        type: string
                     approval:
                       type: object
                       properties:

@@ -501,6 +501,9 @@ class Attempt(RecoveryBase):
     lossless_since: Internal[Moment | None] = Field(
         default=None, description="Time since which the candidates' results have ruled out data loss."
     )
+    is_loss_certain: Internal[bool | None] = Field(
+        default=None, description="True if the winner was known to lack a committed transaction when it was chosen."
+    )
     excluded: list[str] = Field(
         default_factory=list, description="Volumes that an administrator has excluded from this attempt."
     )
@@ -569,6 +572,44 @@ class CandidateOutcome(StatusModel):
     )
 
 
+class LossVerdict(OpenEnum):
+    """Whether a recovery lost committed transactions."""
+
+    RULED_OUT = "RuledOut"
+    POSSIBLE = "Possible"
+    CERTAIN = "Certain"
+    OTHER = "Other"
+    """A value that this release does not know. It counts as POSSIBLE."""
+
+
+class LossCause(OpenEnum):
+    """Why the loss of committed transactions is possible or certain."""
+
+    COMMIT_MISSING = "CommitMissing"
+    NOT_PROVEN = "NotProven"
+    DISKS_TRUSTED = "DisksTrusted"
+    ARCHIVE_NOT_READ = "ArchiveNotRead"
+    EARLIER_ATTEMPT = "EarlierAttempt"
+    NOT_RECORDED = "NotRecorded"
+    OTHER = "Other"
+
+
+class DataLoss(StatusModel):
+    """Whether a recovered service lacks transactions that were committed before the recovery."""
+
+    verdict: LossVerdict = Field(
+        description="RuledOut: the operator has proved that no committed transaction was lost. Possible: some may have "
+        "been lost. Certain: some were lost."
+    )
+    cause: LossCause | None = Field(
+        default=None,
+        description="Why a loss is not ruled out. CommitMissing: the ledger lacks a known commit. NotProven: the "
+        "attempt reported a possible loss. DisksTrusted: it may have relied on `trustMachineDisks`. ArchiveNotRead: it "
+        "could not read the archive. EarlierAttempt: a failed attempt of the same recovery is the cause. NotRecorded: "
+        "the status holds no proof.",
+    )
+
+
 class AttemptSummary(StatusModel):
     """A summary of a finished attempt."""
 
@@ -581,6 +622,15 @@ class AttemptSummary(StatusModel):
     winner_volume: str | None = Field(default=None, description="Name of the winner's PVC.")
     tx_id: RecordedTxID | None = Field(
         default=None, alias="txID", description="TxID up to which the ledger was recovered."
+    )
+    service: Internal[str | None] = Field(default=None, description="Key fingerprint of the winner's service.")
+    data_loss: DataLoss | None = Field(
+        default=None,
+        description="Whether the winner's service lacks committed transactions. Absent if the attempt had no winner, "
+        "or if an earlier release of the operator finished it. An absent value does not rule out a loss.",
+    )
+    discarded_service: Internal[bool | None] = Field(
+        default=None, description="Whether the attempt ended by giving up a service that clients may have used."
     )
     failed_snapshot: int | None = Field(
         default=None,
@@ -595,6 +645,9 @@ class AttemptSummary(StatusModel):
     )
     outcomes: Internal[dict[str, CandidateOutcome] | None] = Field(
         default=None, description="The content of `candidates` as values. Absent for attempts up to release 0.5.0."
+    )
+    archive_copies: list[str] | None = Field(
+        default=None, description="PVC names of the candidates whose ledger was copied from the archive."
     )
     approval: Approval | None = Field(
         default=None, description="An administrator's approval of the possible data loss, if any."

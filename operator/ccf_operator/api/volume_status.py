@@ -165,6 +165,9 @@ class VolumeRecord(StatusModel):
     continued_by: Internal[str | None] = Field(
         default=None, description="Key fingerprint of the latest service that follows `service` without any data loss."
     )
+    archive_lineage: Internal[list[int] | None] = Field(
+        default=None, description="Generations into which the archive was copied, if the volume began as such a copy."
+    )
     kept_generations: list[int] | None = Field(
         default=None,
         description="Earlier generations that may hold the only copy of transactions which a recovery dropped. They "

@@ -331,7 +331,8 @@ def test_archive_that_reaches_further_than_every_volume_wins(name: str | None, s
     reach(site, Reason.APPROVAL_REQUIRED)
     site.decide(Action.APPROVE)
     assert_reopens(site)
-    assert site.status.history[0].tx_id == archived
+    past = site.status.history[0]
+    assert (past.tx_id, past.archive_copies) == (archived, [past.winner_volume])
 
 
 def test_last_known_end_of_an_unreachable_archive_is_a_known_loss() -> None:

@@ -17,14 +17,21 @@ from ccf_operator.api.attempt_status import (
     Candidate,
     CandidateResult,
     CandidateStage,
+    DataLoss,
+    LossVerdict,
     Start,
     Timeline,
 )
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.display.formatting import clock, mebibytes, shorten, since, span
 from ccf_operator.cli.display.output import Rows, Steps, marked, titled
 from ccf_operator.cli.display.status_text import paragraphs
 from ccf_operator.domain.backup_text import describe_backups, restored_backups
+from ccf_operator.domain.recovery.archive_copies import archive_copies
+from ccf_operator.domain.recovery.data_loss.sentences import describe_cause, describe_verdict
+from ccf_operator.domain.recovery.data_loss.verdict import recorded_data_loss
+from ccf_operator.domain.sentences import join_sentences
 
 
 def attempt_section(network: Network, attempt: Attempt, now: datetime) -> RenderableType:
@@ -39,6 +46,7 @@ def attempt_section(network: Network, attempt: Attempt, now: datetime) -> Render
         parts.append(Text(f"Started by {describe_decision(attempt.start)}"))
     parts += map(Text, describe_backups(restored_backups(status)))
     parts.append(_candidates(network.name, attempt, now))
+    parts += archive_notes(status, attempt)
     parts.append(timeline_line(attempt.timeline))
     if attempt.base_high_water_mark:
         parts.append(Text.assemble(("Last commit seen before the failure  ", "dim"), str(attempt.base_high_water_mark)))
@@ -66,6 +74,23 @@ def _candidates(network: str, attempt: Attempt, now: datetime) -> RenderableType
             Text("chosen" if won else "", style="good"),
         )
     return Group(rows, *details(attempt.candidates))
+
+
+def archive_notes(status: NetworkStatus, attempt: Attempt) -> list[RenderableType]:
+    """Return a line that names the candidates from the archive, unless they are already described as backups."""
+    copies = [volume for volume in archive_copies(status, attempt) if volume not in restored_backups(status)]
+    return [archive_note(copies)] if copies else []
+
+
+def archive_note(volumes: Sequence[str]) -> RenderableType:
+    """Render the names of the volumes that hold a copy of the archive."""
+    return Text(f"Copied from the archive: {', '.join(volumes)}")
+
+
+def verdict_line(loss: DataLoss) -> RenderableType:
+    """Render whether a recovery lost committed transactions, and why that is not ruled out."""
+    text = join_sentences(describe_verdict(loss.verdict), describe_cause(loss.cause))
+    return marked("✓", text, "good") if loss.verdict is LossVerdict.RULED_OUT else marked("✗", text, "bad")
 
 
 def details(candidates: Sequence[Candidate]) -> list[RenderableType]:
@@ -108,7 +133,7 @@ def timeline_line(timeline: Timeline) -> RenderableType:
 
 def history_section(network: str, history: Sequence[AttemptSummary]) -> RenderableType:
     """Render the finished attempts, newest first."""
-    rows = Rows("attempt", "result", "TxID", "duration", "finished (UTC)", "volume", network=network)
+    rows = Rows("attempt", "result", "TxID", "duration", "finished (UTC)", "data loss", "volume", network=network)
     for past in history:
         good = past.result is AttemptResult.SUCCEEDED
         begun = past.timeline.suspected_at or past.timeline.proven_at
@@ -118,7 +143,20 @@ def history_section(network: str, history: Sequence[AttemptSummary]) -> Renderab
             str(past.tx_id or "–"),
             span(past.ended_at - begun) if begun is not None else "–",
             clock(past.ended_at),
-            past.winner_volume or "–",
+            _loss_cell(recorded_data_loss(past).verdict) if good else "–",
+            _winner_cell(past),
         )
     notes = [Text(f"Attempt {past.number}: {shorten(past.message)}", style="dim") for past in history if past.message]
     return titled("History", rows, *notes)
+
+
+def _loss_cell(verdict: LossVerdict) -> Text:
+    if verdict is LossVerdict.RULED_OUT:
+        return Text("none", style="good")
+    return Text("certain", style="bad") if verdict is LossVerdict.CERTAIN else Text("possible", style="warn")
+
+
+def _winner_cell(past: AttemptSummary) -> str:
+    if past.winner_volume in (past.archive_copies or ()):
+        return f"{past.winner_volume} (from the archive)"
+    return past.winner_volume or "–"

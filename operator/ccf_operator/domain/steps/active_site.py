@@ -61,6 +61,7 @@ def update_archive_claim(draft: Draft) -> None:
         draft.add(CreateClaim(volume.name))
     elif pod.final is not None and (annotation := pod.final.annotation) is not None:
         volume.lineage, volume.service, volume.set_aside = list(annotation.lineage), annotation.service_key, None
+        volume.archive_lineage = list(volume.lineage)
         attempt.candidates.append(Candidate(volume=volume.name, claim_uid=volume.uid, lineage=list(volume.lineage)))
         claim.fetch_problem = None
     if (problem := fetch_failure(draft, pod)) is not None:

@@ -30,6 +30,7 @@ from ccf_operator.domain.recovery import waiting
 from ccf_operator.domain.recovery.approval import approval_of_discarded_service
 from ccf_operator.domain.recovery.awaited_joiners import are_joiners_settled
 from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss
+from ccf_operator.domain.recovery.data_loss.findings import LossAssessment
 from ccf_operator.domain.recovery.data_loss.sentences import describe_assessment
 from ccf_operator.domain.recovery.deferral import leaves_comparison_to_scrub
 from ccf_operator.domain.recovery.fencing import revocably_fenced
@@ -170,13 +171,13 @@ def choose_winner(draft: Draft, loss: QuorumLoss) -> None:
         )
     match choose(draft, assessment):
         case Winner() as winner:
-            _record_winner(draft, winner)
+            _record_winner(draft, winner, assessment)
         case ApprovedInAdvance(winner, approval):
             attempt.approval = approval
             if approval.standing is not None:
                 applied = f"The standing approval applies to recovery attempt {attempt.number}. {approval.reason}"
                 draft.add(Event(EventReason.STANDING_APPROVAL_APPLIED, applied, warning=True))
-            _record_winner(draft, winner)
+            _record_winner(draft, winner, assessment)
         case AttemptState(phase, reason, message) as state:
             offers_loss = phase is AttemptPhase.AWAITING_APPROVAL and assessment.loss_possible
             if offers_loss and add_older_candidates(draft, loss):
@@ -197,7 +198,7 @@ def choose_winner(draft: Draft, loss: QuorumLoss) -> None:
             attempt_lifecycle.supersede_attempt(draft, why)
         case ForgetPriorNetwork(why) if assessment.loss_possible:
             attempt_lifecycle.discard_prior_network(draft)
-            attempt_lifecycle.supersede_attempt(draft, why)
+            attempt_lifecycle.supersede_attempt(draft, why, discards_service=True)
         case ForgetPriorNetwork(why):
             attempt_lifecycle.forget_prior_network(draft, Opening.POSSIBLE)
             attempt_lifecycle.supersede_attempt(draft, why)
@@ -205,7 +206,7 @@ def choose_winner(draft: Draft, loss: QuorumLoss) -> None:
             assert_never(other)
 
 
-def _record_winner(draft: Draft, winner: Winner) -> None:
+def _record_winner(draft: Draft, winner: Winner, assessment: LossAssessment) -> None:
     attempt = draft.attempt
     if attempt.base_attempt is not None:
         attempt_lifecycle.adopt_prior_network(draft)
@@ -215,6 +216,7 @@ def _record_winner(draft: Draft, winner: Winner) -> None:
     for candidate, result in waiting.unfinished_results(attempt):
         record_result(draft, candidate, result)
     attempt.winner, attempt.approved_loss = winner, list(attempt.possible_loss)
+    attempt.is_loss_certain = assessment.loss_certain or None
     if not attempt.approved_loss and (earlier := approval_of_discarded_service(draft.status)) is not None:
         # This ledger is complete, but the members must still learn of that loss.
         attempt.approval = earlier.model_copy(update={"volume": winner.volume, "tx_id": winner.tx_id})

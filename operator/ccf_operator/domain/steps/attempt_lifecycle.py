@@ -15,6 +15,7 @@ from ccf_operator.api.attempt_status import (
     AttemptSummary,
     Candidate,
     CandidateOutcome,
+    DataLoss,
     Opening,
     PriorNetwork,
     Start,
@@ -29,7 +30,9 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.nodes.termination import describe_ccf_failure, may_have_run_unseen
 from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.recovery.archive_copies import archive_copies
 from ccf_operator.domain.recovery.crashes import find_crash
+from ccf_operator.domain.recovery.data_loss.verdict import judge_data_loss
 from ccf_operator.domain.recovery.next_attempt import new_attempt
 from ccf_operator.domain.recovery.older_volumes import (
     is_continued_by_any_successor,
@@ -182,19 +185,19 @@ def _replace_service(status: NetworkStatus, key: str, certificate: str, recovery
     service.approved_loss = None
 
 
-def abandon_attempt(draft: Draft, why: str) -> None:
+def abandon_attempt(draft: Draft, why: str, *, discards_service: bool = False) -> None:
     """End an attempt that is no longer needed or wanted, and stop its nodes."""
     attempt = draft.attempt
-    _end(draft, AttemptResult.ABANDONED, why)
+    _end(draft, AttemptResult.ABANDONED, why, _data_loss(draft), discards_service=discards_service)
     draft.add(
         Event(EventReason.RECOVERY_ABANDONED, join_sentences(f"Recovery attempt {attempt.number} was abandoned.", why))
     )
 
 
-def supersede_attempt(draft: Draft, why: str) -> None:
+def supersede_attempt(draft: Draft, why: str, *, discards_service: bool = False) -> None:
     """End an attempt that cannot succeed, so that another one begins."""
     attempt = draft.attempt
-    _end(draft, AttemptResult.SUPERSEDED, why)
+    _end(draft, AttemptResult.SUPERSEDED, why, _data_loss(draft), discards_service=discards_service)
     draft.add(
         Event(
             EventReason.RECOVERY_SUPERSEDED,
@@ -209,6 +212,7 @@ def complete_attempt(draft: Draft) -> None:
     attempt, winner = draft.attempt, draft.winner
     status = draft.status
     continued = {volume.name for volume in status.volumes if is_continued_by_winner(draft, volume)}
+    data_loss = _data_loss(draft)  # It depends on the old service's mark and on the promotion, which are cleared below.
     attempt.timeline.open_at = draft.now
     _replace_service(status, winner.public_key, winner.service_certificate, winner.recovery_count, draft.now)
     status.service.previous_certificate = attempt.base_certificate
@@ -244,6 +248,7 @@ def complete_attempt(draft: Draft) -> None:
         draft,
         AttemptResult.SUCCEEDED,
         f"The service was recovered up to transaction {winner.tx_id} from volume {winner.volume}.",
+        data_loss,
     )
     draft.add(
         Event(
@@ -254,10 +259,19 @@ def complete_attempt(draft: Draft) -> None:
     )
 
 
-def _end(draft: Draft, result: AttemptResult, message: str) -> None:
+def _data_loss(context: ReadOnlyContext) -> DataLoss | None:
+    if context.attempt.winner is None:
+        return None
+    return judge_data_loss(context.status, context.attempt, trusts_disks=context.spec.recovery.trust_machine_disks)
+
+
+def _end(
+    draft: Draft, result: AttemptResult, message: str, data_loss: DataLoss | None, *, discards_service: bool = False
+) -> None:
     """Move the attempt to `status.history` with this result, and stop the nodes that still belong to the attempt.
 
     A successful attempt stops no running node here, because `complete_attempt` has moved its nodes to the service.
+    `discards_service` states that the attempt gives up a recovered service that clients may have used.
     """
     attempt = draft.attempt
     check(attempt.phase, result)
@@ -272,10 +286,14 @@ def _end(draft: Draft, result: AttemptResult, message: str) -> None:
         message=message,
         winner_volume=winner.volume if winner is not None else None,
         tx_id=winner.tx_id if winner is not None else None,
+        service=winner.public_key if winner is not None else None,
+        data_loss=data_loss,
+        discarded_service=discards_service,
         failed_snapshot=_failed_snapshot_of_winner(draft),
         crash=crash,
         candidates={c.volume: _describe_result(c) for c in attempt.candidates},
         outcomes={c.volume: CandidateOutcome(result=c.result, tx_id=c.tx_id) for c in attempt.candidates},
+        archive_copies=archive_copies(draft.status, attempt) or None,
         approval=attempt.approval,
         start=attempt.start,
         timeline=attempt.timeline,

@@ -73,7 +73,7 @@ def _carry_out(draft: Draft, ruling: rulings.Ruling) -> None:
             draft.attempt.approval, draft.attempt.approved_loss = approval, list(approval.possible_loss)
         case rulings.GiveUpRecoveredService(why):
             attempt_lifecycle.discard_prior_network(draft)
-            attempt_lifecycle.supersede_attempt(draft, why)
+            attempt_lifecycle.supersede_attempt(draft, why, discards_service=True)
         case rulings.Exclude(candidate, why):
             attempt = draft.attempt
             if candidate not in attempt.candidates:
@@ -86,11 +86,12 @@ def _carry_out(draft: Draft, ruling: rulings.Ruling) -> None:
         case rulings.Pin(volume):
             draft.attempt.pinned = volume
         case rulings.Abort(why, paused, opening):
+            discards_service = opening is None and draft.attempt.winner is not None
             if opening is not None:
                 attempt_lifecycle.record_prior_network(draft, opening)
-            elif draft.attempt.winner is not None:
+            elif discards_service:
                 attempt_lifecycle.keep_recovered_ledgers(draft)
-            attempt_lifecycle.abandon_attempt(draft, why)
+            attempt_lifecycle.abandon_attempt(draft, why, discards_service=discards_service)
             status.paused = paused
         case rulings.ConfirmStopped(nodes, abort):
             for node in nodes:

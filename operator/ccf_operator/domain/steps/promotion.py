@@ -129,7 +129,11 @@ def _adopt(draft: Draft, promotion: Promotion, volumes: dict[str, VolumeAnnotati
     adoption.adopted.possible_loss = loss_after_claim(draft, promotion, key)
     if not prefers_backup(draft, promotion):
         adoption.adopted.backups = None
-    if local_volumes(draft, promotion):
+    local = local_volumes(draft, promotion)
+    for record in adoption.volumes:
+        if record.name not in local:  # A follower has filled it.
+            record.archive_lineage = list(record.lineage)
+    if local:
         if key == promotion.service:
             adoption = with_archived_end(draft, adoption, key)
         draft.site.tx_id = None  # They may reach further than the archive.

@@ -225,6 +225,9 @@ LossFinding = (
     | OriginalCanOpen
 )
 
+_KNOWN_COMMITS = (BelowHighWaterMark, BelowArchive, LaterServiceArchived, CommittedBeside)
+"""The findings about a transaction that is known to be committed. Another ledger's extra entries may not be."""
+
 
 @dataclass(frozen=True)
 class LossAssessment:
@@ -236,6 +239,11 @@ class LossAssessment:
     def loss_possible(self) -> bool:
         """Whether a committed transaction may be missing."""
         return bool(self.findings)
+
+    @property
+    def loss_certain(self) -> bool:
+        """Whether a committed transaction is known to be missing."""
+        return any(isinstance(finding, _KNOWN_COMMITS) for finding in self.findings)
 
     def has_doubt(self, doubt: DiskDoubt) -> bool:
         """Return whether a ledger fails to count for this reason."""

@@ -1,9 +1,10 @@
-"""Builds the text of `status.attempt.possibleLoss` from the findings about possible data loss."""
+"""Builds the text about data loss: the findings in `status.attempt.possibleLoss`, and the verdict on a recovery."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 
+from ccf_operator.api.attempt_status import LossCause, LossVerdict
 from ccf_operator.domain.recovery.data_loss.findings import (
     AttemptNotRead,
     BelowArchive,
@@ -40,6 +41,36 @@ _DOUBTS: Mapping[DiskDoubt, str] = {
     DiskDoubt.WRITES_MISSING: "the pod's runtime did not write to the volume",
     DiskDoubt.SINGLE_NODE: "a single node of this CCF version can report a commit before it writes it",
 }
+
+_CAUSES: Mapping[LossCause, str] = {
+    LossCause.COMMIT_MISSING: "The recovered ledger lacks a transaction that is known to have been committed.",
+    LossCause.NOT_PROVEN: "The operator could not prove that the recovered ledger is complete.",
+    LossCause.DISKS_TRUSTED: (
+        "The recovered ledger is complete unless a disk lost writes. The operator assumed that none did, because "
+        "spec.recovery.trustMachineDisks is set."
+    ),
+    LossCause.ARCHIVE_NOT_READ: "The operator could not read the archive, which may have later transactions.",
+    LossCause.EARLIER_ATTEMPT: (
+        "An earlier attempt of this recovery chose a ledger that was not proven complete, or discarded a service."
+    ),
+    LossCause.NOT_RECORDED: "The status holds no proof, for example because an earlier operator release wrote it.",
+}
+
+
+def describe_verdict(verdict: LossVerdict, recovery: str = "this recovery") -> str:
+    """Return a clause, without a final period, that says whether `recovery` lost committed transactions."""
+    match verdict:
+        case LossVerdict.RULED_OUT:
+            return f"No committed transaction was lost in {recovery}"
+        case LossVerdict.CERTAIN:
+            return f"Some committed transactions were lost in {recovery}"
+        case LossVerdict.POSSIBLE | LossVerdict.OTHER:
+            return f"Some committed transactions may have been lost in {recovery}"
+
+
+def describe_cause(cause: LossCause | None) -> str | None:
+    """Return why a loss is not ruled out, or None if there is no cause that this release knows."""
+    return _CAUSES.get(cause) if cause is not None else None
 
 
 def describe_assessment(assessment: LossAssessment) -> list[str]:
@@ -108,13 +139,19 @@ def _describe_original(found: OriginalCanOpen) -> str:
 
 
 def _describe_shortage(found: TooFewLedgers) -> str:
-    why = ", ".join(f"{_DOUBTS[doubt]} ({counted(number, 'node')})" for doubt, number in found.doubts)
-    incomplete = sum(number for _, number in found.doubts)
-    doubtful = f" Of those, {incomplete} may lack the last writes: {why}." if found.doubts else ""
-    return (
+    requirement = (
         f"{_describe_configuration(found.configuration)} has {counted(found.size, 'node')}. Ruling out data loss "
-        f"requires {counted(found.needed, 'complete ledger')} from them, and the operator recovered "
-        f"{found.recovered}.{doubtful}"
+        f"requires {counted(found.needed, 'complete ledger')}"
+    )
+    incomplete = sum(number for _, number in found.doubts)
+    complete = found.recovered - incomplete
+    too_few = f"only {complete}" if complete else "none"
+    if not found.doubts:
+        return f"{requirement}, but the operator recovered {too_few}."
+    why = ", ".join(f"{_DOUBTS[doubt]} ({counted(number, 'node')})" for doubt, number in found.doubts)
+    return (
+        f"{requirement}, but {too_few} {'are' if complete > 1 else 'is'} known to be complete. The operator recovered "
+        f"{counted(found.recovered, 'ledger')}, of which {incomplete} may lack the last writes: {why}."
     )
 
 

@@ -1,0 +1,101 @@
+"""Decides whether a recovery lost committed transactions (rule 8).
+
+A recovery is every attempt since a recovered service was last seen open, so its verdict can depend on failed attempts.
+Loss is ruled out only by proof. Whatever is unknown, such as the record of an earlier release, makes a loss possible.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import datetime, timedelta
+from itertools import takewhile
+
+from ccf_operator.api.attempt_status import Attempt, AttemptResult, AttemptSummary, DataLoss, LossCause, LossVerdict
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.domain.recovery.standing_approval import unread_archive
+
+REPORTED_FOR = timedelta(days=7)
+"""How long the status of a running service reports a recovery that needed no approval of a loss."""
+
+_NOT_RECORDED = DataLoss(verdict=LossVerdict.POSSIBLE, cause=LossCause.NOT_RECORDED)
+
+
+def judge_data_loss(status: NetworkStatus, attempt: Attempt, *, trusts_disks: bool) -> DataLoss:
+    """Return whether the service of an attempt that has a winner lacks a committed transaction."""
+    failed = list(takewhile(lambda past: past.result is not AttemptResult.SUCCEEDED, status.history))
+    inherited = {recorded_data_loss(past).verdict for past in failed if _is_continued(past, attempt)}
+    if attempt.is_loss_certain or _has_seen_later_commit(status, attempt):
+        return DataLoss(verdict=LossVerdict.CERTAIN, cause=LossCause.COMMIT_MISSING)
+    if LossVerdict.CERTAIN in inherited:
+        return DataLoss(verdict=LossVerdict.CERTAIN, cause=LossCause.EARLIER_ATTEMPT)
+    if (cause := next(_gaps_in_proof(status, attempt, trusts_disks), None)) is not None:
+        return DataLoss(verdict=LossVerdict.POSSIBLE, cause=cause)
+    if inherited - {LossVerdict.RULED_OUT} or any(map(_may_have_discarded_service, failed)):
+        return DataLoss(verdict=LossVerdict.POSSIBLE, cause=LossCause.EARLIER_ATTEMPT)
+    return DataLoss(verdict=LossVerdict.RULED_OUT)
+
+
+def _has_seen_later_commit(status: NetworkStatus, attempt: Attempt) -> bool:
+    """The old service can report a commit after the attempt has begun, and even after the choice."""
+    mark, winner = status.high_water_mark, attempt.winner
+    assert winner is not None
+    return mark is not None and mark.service == attempt.base_service and mark.tx_id > winner.tx_id
+
+
+def _gaps_in_proof(status: NetworkStatus, attempt: Attempt, trusts_disks: bool) -> Iterator[LossCause]:
+    """Yield the reasons why the attempt's own evidence does not rule out a loss."""
+    if attempt.approved_loss or attempt.possible_loss:
+        yield LossCause.NOT_PROVEN
+    if unread_archive(attempt) is not None:
+        yield LossCause.ARCHIVE_NOT_READ
+    if attempt.lossless_since is None:  # Only a proof that does not trust the disks sets it.
+        yield LossCause.DISKS_TRUSTED if trusts_disks else LossCause.NOT_RECORDED
+    # A handover does not record whether the other site's proof trusted its disks. Both sites normally have one spec.
+    if trusts_disks and status.promotion is not None and status.promotion.lossless:
+        yield LossCause.DISKS_TRUSTED
+
+
+def _is_continued(past: AttemptSummary, attempt: Attempt) -> bool:
+    """Return whether the attempt recovers the service of a failed attempt, and so lacks whatever that one lacked."""
+    return past.service == attempt.base_service
+
+
+def _may_have_discarded_service(past: AttemptSummary) -> bool:
+    """Return whether a failed attempt gave up a service that clients may have used."""
+    if past.discarded_service is not None:
+        return past.discarded_service
+    # An earlier release recorded neither that nor its service. A service exists only if some attempt had a winner.
+    return past.winner_volume is not None or past.approval is not None
+
+
+def recorded_data_loss(past: AttemptSummary) -> DataLoss:
+    """Return the verdict on the service of a finished attempt."""
+    if past.data_loss is not None:
+        return past.data_loss
+    is_approved = past.approval is not None and bool(past.approval.possible_loss)
+    return DataLoss(verdict=LossVerdict.POSSIBLE, cause=LossCause.NOT_PROVEN) if is_approved else _NOT_RECORDED
+
+
+def last_recovery(status: NetworkStatus) -> AttemptSummary | None:
+    """Return the attempt that created the current service, or None if the history has none."""
+    if status.service.recovery_count == 0:
+        return None
+    for past in status.history:
+        if past.service is not None and past.service == status.service.public_key:
+            return past
+        if past.result is AttemptResult.SUCCEEDED:
+            return past if past.service is None else None  # An earlier release did not record the service.
+    return None
+
+
+def verdict_to_report(status: NetworkStatus, now: datetime) -> LossVerdict | None:
+    """Return the verdict that the status of a running service shows, if any.
+
+    An approved or certain loss stays until the next recovery, because clients can hold TxIDs that the service reuses.
+    """
+    is_approved = status.service.approved_loss is not None
+    if (past := last_recovery(status)) is None:
+        return LossVerdict.POSSIBLE if is_approved else None
+    verdict = recorded_data_loss(past).verdict
+    is_lasting = is_approved or verdict is LossVerdict.CERTAIN
+    return verdict if is_lasting or now - past.ended_at < REPORTED_FOR else None

@@ -14,7 +14,6 @@ import yaml
 from rich.console import Console
 from rich.text import Text
 
-from ccf_operator.api.attempt_status import AttemptSummary
 from ccf_operator.api.decision import Action, DecisionState
 from ccf_operator.cli.arguments import completion_words
 from ccf_operator.cli.arguments.options import DecidingOptions, NetworkName, Output, on_cluster
@@ -23,14 +22,14 @@ from ccf_operator.cli.cluster.decisions import Decision
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, cluster_failure
 from ccf_operator.cli.cluster.network import Network, load
 from ccf_operator.cli.display.cluster_flags import with_flags, with_flags_in_text
-from ccf_operator.cli.display.formatting import Format, shorten
-from ccf_operator.cli.display.output import marked, message_console, print_sections, titled, write
+from ccf_operator.cli.display.formatting import Format
+from ccf_operator.cli.display.output import message_console, print_sections, titled, write
 from ccf_operator.cli.display.terminal import console, error_console
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.confirmation import confirm
 from ccf_operator.cli.views import recovery_plan
-from ccf_operator.cli.views.attempt_view import describe_decision, history_section, timeline_line
 from ccf_operator.cli.views.choices import render_consequence, stakes_of
+from ccf_operator.cli.views.history_view import attempt_details, history_list
 from ccf_operator.domain.backup_text import describe_backups, restored_backups
 from ccf_operator.domain.presentation.consequences import of_decision
 from ccf_operator.inputs.kubectl_yaml import Dumper
@@ -224,23 +223,9 @@ async def history(kubectl: Kubectl, name: NetworkName, number: Number = None, ou
     elif not past:
         console().print("No recovery attempt has finished yet.")
     elif number is None:
-        console().print(history_section(name, past))
+        console().print(history_list(name, past))
     else:
-        print_sections(console(), _describe_attempt(past[0]))
-
-
-def _describe_attempt(past: AttemptSummary) -> Any:
-    lines: list[Any] = [
-        Text(f"{past.result.value}: {with_flags_in_text(shorten(past.message))}"),
-        timeline_line(past.timeline),
-    ]
-    lines += [marked("-", f"{volume}: {result}") for volume, result in sorted(past.candidates.items())]
-    if past.start is not None:
-        lines.append(Text(f"Started by {describe_decision(past.start)}"))
-    if past.approval is not None:
-        lines.append(Text.assemble(("Approved by ", "warn"), describe_decision(past.approval)))
-        lines += [marked("Possible data loss:", shorten(line), "bad") for line in past.approval.possible_loss]
-    return titled(f"Attempt {past.number}", *lines)
+        print_sections(console(), attempt_details(past[0]))
 
 
 async def _decide(kubectl: Kubectl, name: str, make: Callable[[Network], Decision], deciding: DecidingOptions) -> None:

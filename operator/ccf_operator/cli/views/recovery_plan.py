@@ -27,7 +27,7 @@ from ccf_operator.cli.display.formatting import by_number, sentence, shorten
 from ccf_operator.cli.display.output import Rows, marked, titled
 from ccf_operator.cli.display.status_text import paragraphs
 from ccf_operator.cli.views.advice import out_of_service_commands
-from ccf_operator.cli.views.attempt_view import describe_progress, details
+from ccf_operator.cli.views.attempt_view import archive_notes, describe_progress, details, verdict_line
 from ccf_operator.cli.views.choices import Choice, decide, fail_over, render_choices, stakes_of
 from ccf_operator.domain.backup_text import describe_backups, restored_backups
 from ccf_operator.domain.decisions.preconditions import why_not_cancel_start, why_not_decide, why_not_name_nodes
@@ -35,6 +35,7 @@ from ccf_operator.domain.nodes.signs_of_life import describe_signs_of_life, node
 from ccf_operator.domain.presentation.consequences import of_taint
 from ccf_operator.domain.presentation.recovery_summary import EVERY_LEDGER_READ
 from ccf_operator.domain.quorum.quorum_loss import deciding_minority
+from ccf_operator.domain.recovery.data_loss.verdict import judge_data_loss
 from ccf_operator.domain.recovery.older_volumes import volumes_without_candidate
 from ccf_operator.domain.recovery.ranking import best_candidate, recovered_candidates
 from ccf_operator.domain.recovery.standing_approval import has_read_every_ledger
@@ -404,15 +405,17 @@ def render(network: Network, current_plan: RecoveryPlan, now: datetime) -> Rende
     if backups := describe_backups(restored_backups(network.status)):
         parts.append(titled("Backup", *map(Text, backups)))
     if attempt is not None:
-        candidates = [_ranking(network.name, attempt, now)]
+        candidates = [_ranking(network.name, attempt, now), *archive_notes(network.status, attempt)]
         if attempt.winner is None and (older := volumes_without_candidate(network.status, attempt)):
             candidates.append(Text(f"Older volumes without a candidate: {len(older)}."))
         parts.append(titled(f"Candidates of attempt {attempt.number}, best first", *candidates))
-    if current_plan.possible_loss:
-        lines = [marked("✗", shorten(line), "bad") for line in current_plan.possible_loss]
+    lines = [marked("✗", shorten(line), "bad") for line in current_plan.possible_loss]
+    is_trusted = bool((network.spec.get("recovery") or {}).get("trustMachineDisks"))
+    if attempt is not None and attempt.winner is not None and attempt.reason is not Reason.TWO_SERVICES:
+        lines.insert(0, verdict_line(judge_data_loss(network.status, attempt, trusts_disks=is_trusted)))
+    if lines:
         parts.append(titled("Possible data loss", *lines))
     elif attempt is not None and _is_loss_assessed(attempt):
-        is_trusted = (network.spec.get("recovery") or {}).get("trustMachineDisks")
         relies_on_trust = is_trusted and attempt.lossless_since is None
         unless = ", unless a disk lost writes (trustMachineDisks)" if relies_on_trust else ""
         verdict = Text.assemble(("✓ ", "good"), f"No committed transaction is missing{unless}.")

@@ -16,6 +16,7 @@ from ccf_operator.domain.nodes.liveness import is_running_unheard
 from ccf_operator.domain.nodes.termination import may_be_running
 from ccf_operator.domain.nodes.unreported import unreported_nodes
 from ccf_operator.domain.presentation import offers
+from ccf_operator.domain.presentation.loss_summary import describe_current_recovery
 from ccf_operator.domain.presentation.machine_advice import advise_on_machines, release_machines
 from ccf_operator.domain.presentation.member_instructions import (
     how_to_open,
@@ -100,7 +101,7 @@ def electing(context: ReadOnlyContext) -> Message:
 
 
 def awaiting_members(context: ReadOnlyContext, service: ServiceView, awaited: AwaitedStep) -> Message:
-    message = _describe_awaited_step(context, service, awaited)
+    message = _describe_awaited_step(context, service, awaited).with_details(describe_current_recovery(context))
     return _offer_replay(context, message.with_details(*_describe_missing_nodes(context, awaited)))
 
 

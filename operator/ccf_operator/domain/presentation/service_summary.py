@@ -24,6 +24,7 @@ from ccf_operator.domain.presentation.failed_nodes_advice import (
     advise_on_stopping_nodes,
     describe_removed_nodes,
 )
+from ccf_operator.domain.presentation.loss_summary import describe_last_recovery
 from ccf_operator.domain.presentation.machine_advice import advise_replacement
 from ccf_operator.domain.presentation.message import (
     Message,
@@ -57,12 +58,12 @@ def running(context: ReadOnlyContext, service: ServiceView, membership: Membersh
     status, nodes = context.status, context.status.service_nodes()
     excluded = excluded_from_service(context, nodes)
     message = Message("The service is open.").with_details(
+        describe_last_recovery(context),
         status.quorum.message,
         describe_problems(context, nodes),
         describe_excluded(context, excluded),
         describe_removed_nodes(context),
         describe_backfills(status),
-        status.service.approved_loss,
         describe_rollout(status.rollout),
         describe_join_failures(status),
     )

@@ -13,7 +13,7 @@ from datetime import datetime
 
 from ccf_operator.api.base import MalformedTxID
 from ccf_operator.api.decision import RefusedDecision
-from ccf_operator.api.restore_status import Adopted, OrphanedVolume, OrphanedVolumes
+from ccf_operator.api.restore_status import ARCHIVE_NAME, Adopted, OrphanedVolume, OrphanedVolumes
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.status import Counters, NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
@@ -519,10 +519,12 @@ def _record(claim: ClaimView, annotation: VolumeAnnotation | None, given: int) -
         return VolumeRecord(name=claim.name, uid=claim.uid, next_generation=given, set_aside=unknown)
     beyond = annotation.lineage[-1] + 1
     unused = max(beyond, given, (annotation.next_generation or beyond) + (0 if annotation.final else GAP))
+    is_archive_copy = annotation.backup is not None and annotation.backup.name == ARCHIVE_NAME
     return VolumeRecord(
         name=claim.name,
         uid=claim.uid,
         lineage=list(annotation.lineage),
+        archive_lineage=list(annotation.lineage) if is_archive_copy else None,
         service=annotation.service_key,
         kept_generations=annotation.kept_generations,
         next_generation=unused,

@@ -15,7 +15,18 @@ from typing import get_args
 import pytest
 
 from ccf_operator.domain import effects
-from histories.mutations import admission, cloud, components, decisions, fixed_scenarios, hangs, offers, service, sites
+from histories.mutations import (
+    admission,
+    cloud,
+    components,
+    decisions,
+    fixed_scenarios,
+    hangs,
+    offers,
+    service,
+    sites,
+    verdicts,
+)
 from histories.mutations.mutation import PACKAGE, Mutation, UnitTest
 from model.checks.invariants import rules_checked
 from model.steps import scenarios
@@ -25,7 +36,7 @@ RULES = {int(number) for number in re.findall(r"^(\d+)\. ", RULES_PAGE.read_text
 NOT_RAISED = pytest.fail.Exception
 """The failure of a test whose expected exception is not raised."""
 
-FAMILIES = (fixed_scenarios, service, sites, hangs, cloud, admission, decisions, components, offers)
+FAMILIES = (fixed_scenarios, service, sites, hangs, cloud, admission, decisions, components, offers, verdicts)
 MUTATIONS = [mutation for family in FAMILIES for mutation in family.MUTATIONS]
 
 

@@ -29,6 +29,7 @@ from model.ccf_model import (
     service_of,
     status_of,
 )
+from model.checks.loss_verdicts import NONE_LOST, shown_verdict
 from model.checks.member_endpoint import requested_service
 from model.kubernetes_model import Claim as Volume
 from model.kubernetes_model import Violation
@@ -102,6 +103,8 @@ class SiteInvariants:
         self._seen: dict[str | None, int] = {}
         """The highest committed seqno of each service that has opened."""
         self._offered: set[str] = set()
+        self._incomplete: set[str | None] = set()
+        """The services that opened without a transaction that a client saw committed."""
         self._available: dict[str, set[Entry]] = {}
         """For each recovered service, what its site's volumes and archive held when the operator chose it."""
         self._hindered: set[Site] = set()
@@ -156,6 +159,7 @@ class SiteInvariants:
             else:
                 self._check_offer(site)
                 self._record_commits(site)
+                self._check_verdict(site)
 
     def _read_upload(self, bucket: Bucket, record: Record) -> None:
         owner = record.head.ownership.owner
@@ -250,9 +254,15 @@ class SiteInvariants:
         self._branches[service] = set(primary.log)
         self._sites.note(site, "service opened", f"{service[:8]} after seqno {self._seen[service]}")
         if lost := self._committed.keys() - set(primary.log):
+            self._incomplete.add(service)
             self._sites.note(site, "approved loss", sorted(self._committed[entry].seqno for entry in lost))
         for entry in lost:
             del self._committed[entry]
+
+    def _check_verdict(self, site: Site) -> None:
+        verdict, service = shown_verdict(site.status)
+        if verdict == NONE_LOST and service in self._incomplete:
+            raise Violation(f"false verdict: {site.region} says that service {service[:8]} lost nothing")
 
     def _check_offer(self, site: Site) -> None:
         attempt = site.status.attempt

@@ -40,6 +40,7 @@ from model.ccf_model import (
 )
 from model.checks import member_endpoint
 from model.checks.durability_invariants import StandingTerms, check_durable_condition
+from model.checks.loss_verdicts import LossVerdicts
 from model.checks.silent_waits import SilenceTimer
 from model.kubernetes_model import Violation
 
@@ -76,6 +77,7 @@ class Invariants:
 
         self._standing = StandingTerms()
         self._silence = SilenceTimer()
+        self._verdicts = LossVerdicts()
 
         self._requested: set[str] = set()
         """The keys of the services that members were ever asked to act on."""
@@ -90,6 +92,7 @@ class Invariants:
     def forget_status(self, instead: NetworkStatus | None = None) -> None:
         """Forget the status and its attempt. `instead` is the status that replaces it."""
         self._winners.clear()
+        self._verdicts.forget_status()
         self._stopped_while_staging.clear()
         self._nodes = {record.name: record for record in instead.nodes} if instead is not None else {}
         self._attempt = None
@@ -99,10 +102,12 @@ class Invariants:
     def start_over(self) -> None:
         """Treat all earlier services as lost and abandoned, so that the next service counts as the first."""
         self._opened = dict.fromkeys(self._opened, -1)
+        self._verdicts.start_over()
 
     def record_committed(self, service: str, tx_id: TxID) -> None:
         """Record a commit that these checks did not observe."""
         self._committed.setdefault(service, set()).add(tx_id)
+        self._verdicts.knows_every_commit = False
 
     def record_archived(self, service: str, tx_id: TxID) -> None:
         """Record the end of an archive, whose service may have opened at another site."""
@@ -113,6 +118,7 @@ class Invariants:
         """Record the services of another cluster, whose volumes may be copied to this one."""
         self._opened |= dict.fromkeys(other._opened, -1)
         self._requested |= other._requested
+        self._verdicts.knows_every_commit = False
         for service, tx_ids in other._committed.items():
             self._committed.setdefault(service, set()).update(tx_ids)
 
@@ -155,6 +161,7 @@ class Invariants:
         self.rule_18_node_id_never_changes(history)
         self.rule_30_a_terminated_node_has_no_running_staging_pod(history)
         self.rule_8_durability_is_claimed_only_if_it_is_in_effect(history)
+        self.rule_8_the_verdict_on_data_loss_is_true(history)
         self._silence.check(history)
         self._requested.update(filter(None, [member_endpoint.requested_service(history.status)]))
         self._attempt = history.status.attempt
@@ -450,7 +457,11 @@ class Invariants:
         for seqno in lost:
             del history.committed[seqno]
 
+    def rule_8_the_verdict_on_data_loss_is_true(self, history: History) -> None:
+        self._verdicts.check(history)
+
     def _record_commits(self, history: History) -> None:
+        self._verdicts.record_commits(history)
         for process in history.ccf.processes.values():
             seen = self._seen_commit.get(process.pod, 0)
             if process.alive and process.commit > seen:

@@ -1,0 +1,59 @@
+"""The mutations that make the status give a false verdict on data loss."""
+
+from __future__ import annotations
+
+from ccf_operator.api.attempt_status import DataLoss, LossVerdict
+from ccf_operator.domain.recovery.data_loss.verdict import judge_data_loss
+from histories.mutations.mutation import Mutation, UnitTest
+from model.steps import scenarios
+
+_JUDGE = "domain.recovery.data_loss.verdict.judge_data_loss"
+
+
+def _forget_earlier_attempts(status, attempt, *, trusts_disks):
+    return judge_data_loss(status.model_copy(update={"history": []}), attempt, trusts_disks=trusts_disks)
+
+
+def _accept_trust_as_proof(status, attempt, *, trusts_disks):
+    proven = attempt.model_copy(update={"lossless_since": attempt.winner.chosen_at})
+    return judge_data_loss(status, proven, trusts_disks=trusts_disks)
+
+
+def _always(verdict):
+    return lambda *_arguments, **_options: DataLoss(verdict=verdict)
+
+
+def _verdicts(name: str, **parameters: object) -> UnitTest:
+    return UnitTest("histories.service.test_loss_verdict", name, parameters)
+
+
+MUTATIONS = (
+    Mutation(
+        8,
+        "an approved recovery is reported as lossless",
+        _JUDGE,
+        _always(LossVerdict.RULED_OUT),
+        scenarios.administrator_keeps_the_recovered_service,
+    ),
+    Mutation(
+        8,
+        "a lossless recovery is reported as a certain loss",
+        _JUDGE,
+        _always(LossVerdict.CERTAIN),
+        scenarios.a_majority_is_killed,
+    ),
+    Mutation(
+        8,
+        "the verdict ignores the earlier attempts of a recovery",
+        _JUDGE,
+        _forget_earlier_attempts,
+        _verdicts("test_proven_recovery_after_a_discarded_service_reports_a_possible_loss"),
+    ),
+    Mutation(
+        8,
+        "trusted disks prove that nothing was lost",
+        _JUDGE,
+        _accept_trust_as_proof,
+        _verdicts("test_recovery_that_trusts_the_disks_reports_a_possible_loss"),
+    ),
+)

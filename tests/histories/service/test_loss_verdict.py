@@ -1,0 +1,169 @@
+"""After a recovery, the status says in one sentence whether committed transactions were lost."""
+
+from __future__ import annotations
+
+import pytest
+
+from ccf_operator.api.attempt_status import AttemptResult, LossCause
+from ccf_operator.api.decision import Action
+from ccf_operator.api.reasons import Reason
+from ccf_operator.domain.recovery.data_loss.verdict import REPORTED_FOR
+from model.checks.loss_verdicts import MAY_BE_LOST, NONE_LOST, SOME_LOST, shown_verdict
+from model.history import History
+from model.steps.scenarios import (
+    declare_hosts_lost,
+    is_awaiting_members,
+    kill,
+    opened,
+    reconcile_until,
+    reconnect_hosts,
+)
+
+
+def verdict(history: History) -> str | None:
+    return shown_verdict(history.status)[0]
+
+
+def recovered(history: History) -> History:
+    history.run_to_completion(decides=True)
+    assert history.is_healthy(), history.status.message
+    return history
+
+
+def after_crash(*, trusted: bool = False) -> History:
+    history = opened(trusted=trusted)
+    kill(history)
+    return history
+
+
+def after_power_cut(*, is_observed: bool, trusted: bool = False) -> History:
+    """Every host loses its last two commits, which the operator may have seen."""
+    history = opened(trusted=trusted)
+    history.settle()
+    for _ in range(3):
+        history.write()
+    if is_observed:
+        history.pass_time(6)
+        history.settle()
+    for machine in history.cluster.machines:
+        history.cluster.power_off(machine, unsynced=2)
+    history.heal()
+    return history
+
+
+def approve(history: History) -> None:
+    reconcile_until(history, lambda: history.status.reason == Reason.APPROVAL_REQUIRED)
+    history.decide(Action.APPROVE)
+    reconcile_until(history, lambda: is_awaiting_members(history))
+
+
+def open_unobserved(history: History) -> None:
+    history.accept()
+    history.submit_shares()
+    history.pass_time(1)
+    history.write()
+
+
+def forget_verdicts(history: History) -> None:
+    """Leave the history as an earlier release writes it."""
+    for past in history.status.history:
+        past.service = past.data_loss = past.discarded_service = None
+
+
+def test_service_that_was_never_recovered_has_no_verdict() -> None:
+    assert verdict(opened()) is None
+
+
+@pytest.mark.parametrize("trusted", [False, True])
+def test_proven_recovery_reports_no_loss_to_the_members_and_after_the_opening(trusted: bool) -> None:
+    history = after_crash(trusted=trusted)
+    reconcile_until(history, lambda: is_awaiting_members(history))
+    assert verdict(history) == NONE_LOST
+    assert recovered(history).status.message.startswith(f"The service is open. {NONE_LOST} in the last recovery.")
+
+
+def test_approved_recovery_reports_a_possible_loss_without_the_arithmetic() -> None:
+    history = recovered(after_power_cut(is_observed=False))
+    assert verdict(history) == MAY_BE_LOST
+    assert "recovery history" in history.status.message
+    assert "complete ledger" not in history.status.message
+    assert "complete ledger" in history.status.service.approved_loss
+
+
+def test_recovery_that_trusts_the_disks_reports_a_possible_loss() -> None:
+    history = opened(trusted=True)
+    for machine in history.cluster.machines:
+        history.cluster.power_off(machine)
+    history.heal()
+    past = recovered(history).status.history[0]
+    assert (verdict(history), past.approval, past.data_loss.cause) == (MAY_BE_LOST, None, LossCause.DISKS_TRUSTED)
+
+
+def test_recovery_without_an_observed_commit_reports_a_certain_loss() -> None:
+    assert verdict(recovered(after_power_cut(is_observed=True))) == SOME_LOST
+
+
+@pytest.mark.parametrize(("is_observed", "expected"), [(False, MAY_BE_LOST), (True, SOME_LOST)])
+def test_proven_attempt_reports_the_loss_of_the_attempt_that_it_continues(is_observed: bool, expected: str) -> None:
+    history = after_power_cut(is_observed=is_observed)
+    approve(history)
+    open_unobserved(history)
+    kill(history)
+    last = recovered(history).status.history[0]
+    assert (verdict(history), last.approval, last.data_loss.cause) == (expected, None, LossCause.EARLIER_ATTEMPT)
+
+
+def test_attempt_whose_service_never_opened_does_not_weaken_the_proof_of_the_next() -> None:
+    history = after_crash()
+    reconcile_until(history, lambda: is_awaiting_members(history))
+    kill(history)
+    assert verdict(recovered(history)) == NONE_LOST
+    assert history.status.history[-1].result is AttemptResult.SUPERSEDED
+
+
+def test_proven_recovery_after_a_discarded_service_reports_a_possible_loss() -> None:
+    history = opened()
+    declare_hosts_lost(history, "m0", "m1")
+    reconcile_until(history, lambda: history.status.attempt is not None)
+    history.pass_time(700)
+    approve(history)
+    open_unobserved(history)
+    reconnect_hosts(history, "m0", "m1")
+    history.pass_time(2)
+    reconcile_until(history, lambda: history.status.reason == Reason.TWO_SERVICES)
+    history.decide(Action.ABORT)
+    history.reconcile()
+    kill(history)
+    last = recovered(history).status.history[0]
+    assert (verdict(history), last.data_loss.cause) == (MAY_BE_LOST, LossCause.EARLIER_ATTEMPT)
+
+
+def test_each_recovery_has_its_own_verdict() -> None:
+    history = recovered(after_power_cut(is_observed=True))
+    kill(history)
+    assert verdict(recovered(history)) == NONE_LOST
+
+
+def test_recovery_by_an_earlier_release_reports_a_possible_loss() -> None:
+    history = recovered(after_crash())
+    forget_verdicts(history)
+    history.reconcile()
+    assert verdict(history) == MAY_BE_LOST
+
+
+def test_recovery_that_an_earlier_release_began_reports_a_possible_loss() -> None:
+    history = after_power_cut(is_observed=False)
+    approve(history)
+    open_unobserved(history)
+    kill(history)
+    reconcile_until(history, lambda: history.status.history)
+    forget_verdicts(history)
+    assert verdict(recovered(history)) == MAY_BE_LOST
+
+
+def test_only_an_approved_loss_is_still_reported_after_a_week() -> None:
+    proven, approved = recovered(after_crash()), recovered(after_power_cut(is_observed=False))
+    for history in (proven, approved):
+        history.pass_time(REPORTED_FOR.total_seconds())
+        history.settle()
+    assert (verdict(proven), verdict(approved)) == (None, MAY_BE_LOST)

@@ -124,19 +124,18 @@ def _scheduling(context: ReadOnlyContext) -> Iterator[Obstacle]:
 def _unschedulable(context: ReadOnlyContext, pod: PodView, message: str) -> Obstacle:
     """Return the obstacle for a pod that cannot be scheduled.
 
-    If the pod's volume was last used on a cordoned Kubernetes node, the obstacle names that node. The scheduler's own
-    `message` gives only the number of unsuitable nodes.
+    If the pod's volume was last used on a Kubernetes node that is cordoned or may be down, the obstacle names that
+    node. The scheduler's own `message` gives only the number of unsuitable nodes.
     """
     volume = context.status.volume(pod.volume or "")
-    machine = (context.observation.machines or {}).get((volume.machine if volume is not None else None) or "")
-    if volume is None or machine is None or not machine.cordoned:
-        return _obstacle(
-            context.now, ObstacleSource.SCHEDULER, f"Pod {pod.name}", ObstacleReason.UNSCHEDULABLE, message
-        )
-    message = f"Volume {volume.name} was last used on Kubernetes node {machine.name}, which is cordoned: {message}"
-    return _obstacle(
-        context.now, ObstacleSource.SCHEDULER, f"Pod {pod.name}", ObstacleReason.CORDONED, message, machine.name
-    )
+    last_host = volume.machine if volume is not None else None
+    machine = (context.observation.machines or {}).get(last_host or "")
+    about = f"Pod {pod.name}"
+    if volume is not None and machine is not None and machine.cordoned:
+        message = f"Volume {volume.name} was last used on Kubernetes node {machine.name}, which is cordoned: {message}"
+        return _obstacle(context.now, ObstacleSource.SCHEDULER, about, ObstacleReason.CORDONED, message, machine.name)
+    culprit = None if machine is not None and machine.ready else last_host
+    return _obstacle(context.now, ObstacleSource.SCHEDULER, about, ObstacleReason.UNSCHEDULABLE, message, culprit)
 
 
 def _waiting_containers(context: ReadOnlyContext) -> Iterator[Obstacle]:

@@ -290,9 +290,9 @@ ADVICE: tuple[Advice, ...] = (
     Advice(
         _SCHEDULER,
         ObstacleReason.UNSCHEDULABLE,
-        "No Kubernetes node can run the pod.",
-        "Provide what the scheduler reports as missing for pod {name}, or bring back the Kubernetes node that has its "
-        "volume.",
+        "No Kubernetes node can run the pod. If its volume was last used on a Kubernetes node that may be down, the "
+        "status names that node.",
+        "Provide what the scheduler reports as missing for pod {name}, for example by adding a Kubernetes node.",
     ),
     Advice(
         _SCHEDULER,
@@ -637,6 +637,11 @@ def step_for(obstacle: Obstacle, namespace: str) -> Step:
     """Return what to do about an obstacle."""
     if obstacle.reason in _ABOUT_IMAGE and obstacle.culprit is not None:
         return Step(f"Make the image of sidecar {obstacle.culprit} available, or correct spec.pods.sidecars.")
+    if obstacle.reason == ObstacleReason.UNSCHEDULABLE and obstacle.culprit is not None:
+        return Step(
+            f"The volume of pod {obstacle.object_name} was last used on Kubernetes node {obstacle.culprit}. If that "
+            "node is down and can return, bring it back. Otherwise, provide what the scheduler reports as missing."
+        )
     template = _BY_KIND.get((obstacle.source, obstacle.reason)) or _DEFAULT_ADVICE[obstacle.source]
     values = _placeholder_values(obstacle, namespace)
     text, offer = template.text.format(**values), template.offer

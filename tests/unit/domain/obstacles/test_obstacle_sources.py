@@ -19,7 +19,15 @@ from ccf_operator.api.node_status import (
 from ccf_operator.api.status import JoinFailures, NetworkStatus
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.nodes.termination import prove_node_termination
-from ccf_operator.domain.observation import ContainerView, EventView, NamesView, NotReady, PodView, Resolution
+from ccf_operator.domain.observation import (
+    ContainerView,
+    EventView,
+    MachineView,
+    NamesView,
+    NotReady,
+    PodView,
+    Resolution,
+)
 from ccf_operator.domain.obstacles.sources import find_obstacles
 from ccf_operator.domain.presentation.obstacle_advice import step_for
 from ccf_operator.model.labels import VOLUME
@@ -100,6 +108,26 @@ def test_obstacle_names_the_cordoned_host_that_has_the_pods_volume(wording) -> N
     assert text == wording
     assert obstacle_ids(of, pods=unplaced, machines={"m1": given.machine()}) == ["Scheduler/Pod a/Unschedulable"]
     assert obstacle_ids(of, pods=unplaced, machines=None) == ["Scheduler/Pod a/Unschedulable"]
+
+
+@pytest.mark.parametrize(
+    ("last_used_on", "machines", "is_advised"),
+    [
+        pytest.param(None, {"m1": given.machine(ready=False)}, False, id="new volume"),
+        pytest.param("m1", {"m1": given.machine()}, False, id="ready host"),
+        pytest.param("m1", {"m1": given.machine(ready=False)}, True, id="host is down"),
+        pytest.param("m1", {}, True, id="host was deleted"),
+        pytest.param("m1", None, True, id="hosts cannot be read"),
+    ],
+)
+def test_return_of_a_host_is_advised_only_if_it_had_the_volume_and_may_be_down(
+    last_used_on: str | None, machines: dict[str, MachineView] | None, is_advised: bool
+) -> None:
+    unplaced = pods(unschedulable="0/3 nodes", machine=None, created_at=given.at(-60), labels={VOLUME: "v-a"})
+    of = given.status(given.record("a"), volumes=[given.volume("v-a", machine=last_used_on)])
+    [obstacle] = find_obstacles(given.context(of, pods=unplaced, machines=machines))
+    advice = step_for(obstacle, "bank").text
+    assert ("bring" in advice, "m1" in advice) == (is_advised, is_advised)
 
 
 def events_with(reason: str) -> tuple[EventView, ...]:

@@ -158,6 +158,11 @@ def trust(options: Namespace) -> int:
     if member_requests.submit(directory, Request.TRUST, identity).witnessed.identity.key != identity.key:
         return _not_applied(directory, Request.TRUST)
     print(f"The agent follows the service with key {identity.key}.")
+    # A running agent applies the request itself, so only its entry shows which TxID it had by then.
+    entry = audit_log.last_entry(directory.audit_file, Event.TRUSTED) or {}
+    if entry.get("service") == identity.key and "discardedTxId" in entry:
+        print(f"It discarded its record of the service with key {entry['previous']}.")
+        print(f"The last TxID that it saw there was {entry['discardedTxId']}. The audit log keeps this TxID.")
     return 0
 
 

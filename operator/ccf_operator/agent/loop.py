@@ -18,6 +18,7 @@ from ccf_operator.agent.key_monitor import KeyMonitor
 from ccf_operator.agent.memory import Memory, note_probes
 from ccf_operator.agent.observation import Observation
 from ccf_operator.agent.observing import observe
+from ccf_operator.agent.refusal_advice import advise_on_refusal
 from ccf_operator.agent.repetitions import Repetitions
 from ccf_operator.agent.report import Problem, Report
 from ccf_operator.agent.self_test import self_test, unresponsive_urls
@@ -120,10 +121,10 @@ class Agent:
         for request in self._directory.pending_requests():
             self._saved, self._memory = None, Memory()
             self.report = replace(self.report, refusal=None, judgement=None)
-            stored, service = member_requests.apply(self._directory, request, Stored(self._state, self._member))
+            stored, entry = member_requests.apply(self._directory, request, Stored(self._state, self._member))
             self._state = stored.state
-            if service is not None:
-                log.info("Applied the member's request", request=request, service=service)
+            if entry is not None:
+                log.info("Applied the member's request", request=request, **entry)
 
     async def _handle(self, observation: Observation, connection: Connection | None) -> float:
         """Decide and act. An OSError from the state directory ends this before anything is signed."""
@@ -304,6 +305,7 @@ def _log_decision(entry: dict[str, Any], decision: Decision) -> None:
         "withheld": None if decision.withheld is ActionKind.NOTHING else decision.withheld,
         "failed": {one.check: one.message for one in decision.findings if one.check in decision.failed_checks},
         "error": evidence.get("error", {}).get("message"),
+        "nextStep": advise_on_refusal(entry) if decision.needs_member else None,
     }
     write = log.error if decision.needs_member else log.info
     write("Decision", verdict=decision.verdict, **{key: value for key, value in fields.items() if value})

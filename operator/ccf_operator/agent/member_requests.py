@@ -52,8 +52,8 @@ def submit(directory: StateDirectory, request: Request, identity: Identity) -> S
     return directory.load_existing().state
 
 
-def apply(directory: StateDirectory, request: Request, stored: Stored) -> tuple[Stored, str | None]:
-    """Apply a request, if it is pending. Return the state and the key of the service that the request named.
+def apply(directory: StateDirectory, request: Request, stored: Stored) -> tuple[Stored, dict[str, str] | None]:
+    """Apply a request, if it is pending. Return the state and the fields of its entry in the audit log.
 
     The caller holds the lock. Raises BadInput or OSError. The request then stays, and applying it again gives the same
     state.
@@ -66,10 +66,14 @@ def apply(directory: StateDirectory, request: Request, stored: Stored) -> tuple[
     except (BadInput, limits.LimitExceeded):
         raise BadInput(f"{file} is damaged", f"Delete it, and run the {request} command again") from None
     change, event = _EFFECTS[request]
-    previous = stored.state.witnessed.identity.key
+    previous = stored.state.witnessed
     stored = replace(stored, state=change(stored.state, identity))
+    entry = {"service": identity.key, "previous": previous.identity.key}
+    if previous.tx_id is not None and stored.state.witnessed.tx_id is None:
+        entry["discardedTxId"] = str(previous.tx_id)
+    # The entry comes first, so that a crash or a full disk cannot discard the TxID without a trace.
+    audit_log.append(directory.audit_file, event, **entry)
     directory.save(stored)
-    audit_log.append(directory.audit_file, event, service=identity.key, previous=previous)
     file.unlink()
     sync_directory(directory.path)
-    return stored, identity.key
+    return stored, entry

@@ -95,7 +95,7 @@ def parser() -> argparse.ArgumentParser:
 
     command("status", "Print the stored state and the last decision as JSON.")
     for one in (
-        command("trust", "Follow another service, after you have verified it. The agent can be running."),
+        command("trust", "Follow a service that you have verified, and discard the record of the previous one."),
         command("reserve-share", "Sign for no other recovered service, before you submit your share by hand."),
     ):
         one.add_argument(

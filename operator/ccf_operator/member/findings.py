@@ -23,6 +23,10 @@ class CheckName(StrEnum):
     ONE_SUCCESSOR = "OneSuccessor"
 
 
+POLICY_CHECKS = frozenset({CheckName.PLATFORM, CheckName.CODE, CheckName.TRUSTED_NODES})
+"""The checks that apply a member's attestation policy. A member who provides a policy cannot accept their failure."""
+
+
 class Result(StrEnum):
     """Lists the results of a check. `UNKNOWN` means that the member lacks the knowledge that the check needs."""
 

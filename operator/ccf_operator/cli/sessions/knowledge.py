@@ -17,9 +17,6 @@ from ccf_operator.member.records import Identity, Witnessed
 from ccf_operator.model.identity import key_fingerprint
 from ccf_operator.model.txid import TxID
 
-POLICY_CHECKS = frozenset({CheckName.PLATFORM, CheckName.CODE, CheckName.TRUSTED_NODES})
-"""The checks that apply a member's attestation policy. A member who provides a policy cannot accept their failure."""
-
 
 @dataclass(frozen=True)
 class Knowledge:

@@ -12,13 +12,13 @@ from ccf_operator.attestation.policy import Policy
 from ccf_operator.ccf.governance.gov_api import GovernanceError
 from ccf_operator.ccf.response_parsing import Unreadable
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.sessions.knowledge import POLICY_CHECKS, Knowledge
+from ccf_operator.cli.sessions.knowledge import Knowledge
 from ccf_operator.cli.sessions.service import Check, ServiceFinding
 from ccf_operator.cli.sessions.session import Session
 from ccf_operator.member import checks, reading
 from ccf_operator.member.agent_state import State
 from ccf_operator.member.connection import Incomplete, Unreachable
-from ccf_operator.member.findings import CheckName, Finding, Result
+from ccf_operator.member.findings import POLICY_CHECKS, CheckName, Finding, Result
 from ccf_operator.member.records import ServiceView
 from ccf_operator.member.successor_rule import check_may_sign
 from ccf_operator.model.txid import TxID

@@ -23,9 +23,10 @@ from ccf_operator.ccf.pinned_tls import NotEndorsed, UnexpectedNodeId
 from ccf_operator.ccf.response_parsing import Unreadable
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.sessions.access import Access
-from ccf_operator.cli.sessions.knowledge import NOTHING, POLICY_CHECKS, Knowledge, can_be_accepted
+from ccf_operator.cli.sessions.knowledge import NOTHING, Knowledge, can_be_accepted
 from ccf_operator.cli.sessions.service import Check, Expected, ServiceFinding
 from ccf_operator.member.connection import Unreachable, Untrusted
+from ccf_operator.member.findings import POLICY_CHECKS
 from ccf_operator.model.identity import BadCertificate
 
 COMMIT_TIMEOUT = 30.0

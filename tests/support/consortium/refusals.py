@@ -14,7 +14,7 @@ from ccf_operator.agent.observation import Observation, Problem, plan_reads
 from ccf_operator.agent.settings import Mode, Settings
 from ccf_operator.agent.state_directory import StateDirectory
 from ccf_operator.member.agent_state import State, Stored
-from ccf_operator.member.records import Identity, ServiceView
+from ccf_operator.member.records import Identity, ServiceView, Witnessed
 from ccf_operator.model.txid import TxID
 from support.consortium import views
 
@@ -36,11 +36,12 @@ def after_poll(
     state: State | None = None,
     answering: tuple[str, ...] = (),
     problem: Problem | None = None,
+    witnessed: Witnessed | None = None,
 ) -> StateDirectory:
     """Create the directory of an agent that has just read `view`. Earlier services respond at `answering`."""
     state = state or State(views.witnessed())
     probes = {identity.key: answering for identity in plan_reads(state, view.summary).probe}
-    observation = Observation(0.0, view.summary, view, answering=probes, problem=problem)
+    observation = Observation(0.0, view.summary, view, witnessed, answering=probes, problem=problem)
     decision = decide(state, observation, SETTINGS, views.NOW, Memory())
     directory = StateDirectory(path / "state")
     directory.create()

@@ -1,0 +1,67 @@
+"""The output of a member agent whose last four transactions are missing from a recovered ledger."""
+
+from __future__ import annotations
+
+import json
+import textwrap
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from ccf_operator.member.agent_state import initial_state
+from hack.excerpts import COLUMNS, OMISSION
+from support.consortium import refusals, views  # type: ignore[import-not-found]
+
+_RECOVERED = views.identity("new")
+
+
+def _fields(status: str, *names: str) -> str:
+    """Return some fields of the agent's status. Long lines are wrapped, as in a terminal."""
+    document = json.loads(status)
+    *lines, closing = json.dumps({name: document[name] for name in names}, indent=2).splitlines()
+    wrapped = (textwrap.fill(line, COLUMNS, subsequent_indent="    ", break_on_hyphens=False) for line in lines)
+    return "\n".join([*wrapped, f"  {OMISSION}", closing])
+
+
+def _refusal(service_status: str) -> str:
+    with TemporaryDirectory() as path:
+        directory = refusals.after_poll(Path(path), refusals.truncated_view(service_status))
+        return _fields(refusals.status_output(directory), "verdict", "failures", "nextStep")
+
+
+def _request(command: str, service_status: str) -> str:
+    with TemporaryDirectory() as path:
+        directory = refusals.after_poll(Path(path), refusals.truncated_view(service_status))
+        return str(refusals.request_output(directory, command, _RECOVERED))
+
+
+def status_before_the_opening() -> str:
+    return _refusal("Recovering")
+
+
+def reserve_share() -> str:
+    return _request("reserve-share", "WaitingForRecoveryShares")
+
+
+def status_after_the_opening() -> str:
+    return _refusal("Open")
+
+
+def trust() -> str:
+    return _request("trust", "Open")
+
+
+def status_after_trust() -> str:
+    with TemporaryDirectory() as path:
+        view = refusals.truncated_view("Open")
+        seen = views.witnessed("new", tx_id=view.summary.create_tx_id)
+        directory = refusals.after_poll(Path(path), view, state=initial_state(_RECOVERED), witnessed=seen)
+        return _fields(refusals.status_output(directory), "verdict", "failures", "nextStep")
+
+
+EXAMPLES = {
+    "agent-refused-status": status_before_the_opening,
+    "agent-reserve-share": reserve_share,
+    "agent-refused-open-status": status_after_the_opening,
+    "agent-trust": trust,
+    "agent-witnessing-status": status_after_trust,
+}

@@ -140,10 +140,7 @@ class Reconciler:
 
         # 4. Execute the effects.
         failures = await self.executor.execute(plan.effects, raw, observation, plan.status)
-        refused = [failure for failure in failures if not failure.passing]
-        must_probe = bool(observation.spec.deletion_protection) and began >= self._next_policy_probe
-        if refused or must_probe:
-            await self.executor.runner.run_optional(partial(self._send_warnings, raw, refused, must_probe=must_probe))
+        await self._warn_if_needed(raw, observation, failures, began)
 
         # 5. Tell the loop what comes next.
         is_repeated, self._last_plan = (after, plan.effects) == self._last_plan, (after, plan.effects)
@@ -151,8 +148,7 @@ class Reconciler:
         if must_write:
             return Result(Outcome.CHANGED, observation, requeue_after)
         self.read_version = resource_version(raw)
-        are_writes_done = not (failures or self.executor.runner.unobserved or observation.are_writes_slow)
-        may_idle = requeue_after == STEADY and are_writes_done and not self.may_miss_changes(began)
+        may_idle = requeue_after == STEADY and self._is_nothing_pending(observation, failures, began)
         if may_idle and (is_repeated or only_maintains(plan.effects)):
             steady = steady_network(ReadOnlyContext(observation, plan.status))
             if steady is not None:
@@ -175,6 +171,11 @@ class Reconciler:
                 self.executor.request_failures,
             )
             return self.executor.with_unfinished_writes(observation)
+
+    def _is_nothing_pending(self, observation: Observation, failures: Sequence[Failure], began: float) -> bool:
+        """Return whether every write has been observed, and the loop would notice any later change."""
+        are_writes_done = not (failures or self.executor.runner.unobserved or observation.are_writes_slow)
+        return are_writes_done and not self.may_miss_changes(began)
 
     def may_miss_changes(self, began: float) -> bool:
         """Return whether the loop could miss a change if it became idle now. `began` is when the reconcile started.
@@ -202,6 +203,15 @@ class Reconciler:
         except KubeError:
             return False
         return True
+
+    async def _warn_if_needed(
+        self, raw: Raw, observation: Observation, failures: Sequence[Failure], began: float
+    ) -> None:
+        """Report refused effects, and test the deletion protection if that is due. No slow write is awaited."""
+        refused = [failure for failure in failures if not failure.passing]
+        must_probe = bool(observation.spec.deletion_protection) and began >= self._next_policy_probe
+        if refused or must_probe:
+            await self.executor.runner.run_optional(partial(self._send_warnings, raw, refused, must_probe=must_probe))
 
     async def _send_warnings(self, raw: Raw, refused: Sequence[Failure], *, must_probe: bool) -> None:
         for failure in refused:

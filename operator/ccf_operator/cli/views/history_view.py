@@ -18,9 +18,8 @@ from ccf_operator.cli.views.attempt_view import (
     timeline_line,
     verdict_line,
 )
+from ccf_operator.domain.presentation.loss_summary import LOSS_RUNBOOK
 from ccf_operator.domain.recovery.data_loss.verdict import recorded_data_loss
-
-LOSS_RUNBOOK = "docs/runbooks/find-out-what-was-lost.md"
 
 
 def history_list(network: str, history: Sequence[AttemptSummary]) -> RenderableType:

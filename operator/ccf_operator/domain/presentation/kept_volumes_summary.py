@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from ccf_operator.domain.archive.kept_volumes import kept_volumes
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.presentation.loss_summary import LOSS_RUNBOOK
 from ccf_operator.domain.presentation.message import listed
 from ccf_operator.domain.presentation.takeover_summary import may_replace_owner
 
@@ -20,7 +21,7 @@ def describe_kept_volumes(context: ReadOnlyContext) -> str | None:
         return None
     return (
         f"Keep {listed('PVC', places)}, which may hold the only copy of lost transactions. To read them, see "
-        "docs/runbooks/find-out-what-was-lost.md."
+        f"{LOSS_RUNBOOK}."
     )
 
 

@@ -23,7 +23,7 @@ _COMMAND = re.compile(r"(kubectl|echo|crictl) ")
 _READS = re.compile(r"crictl ps |kubectl (-n \S+ )?(get|describe|logs|events|top|cp|exec) ")
 _CHANGES_NO_LEDGER = re.compile(
     r"kubectl ccf (ack|renew|trust|vote|withdraw|propose|open|submit-share|replace|rollout) "
-    r"|kubectl (-n \S+ )?(annotate|edit|uncordon|replace) "
+    r"|kubectl (-n \S+ )?(annotate|edit|uncordon|replace|patch pv) "
 )
 """The members open a service in every trial. The other commands have their own histories, or no effect in the model."""
 

@@ -186,6 +186,19 @@ def test_dry_run_and_declined_decisions_are_not_created(kubectl: Stub, capsys: p
     assert not [call for call in kubectl.calls() if "create" in call]
 
 
+@pytest.mark.parametrize(("reach", "command"), [(phases.awaiting_approval, "approve"), (phases.suspected, "start")])
+def test_prompt_and_dry_run_show_the_warning_of_the_status(kubectl: Stub, capsys, reach, command) -> None:
+    world = reach()
+    kubectl.put("ccfnetworks", phases.network_object(world))
+    warning = [line for line in world.status.next_step.splitlines() if line.startswith("Warning: ")][-1]
+    assert run(["recovery", command, "bank", "--dry-run"]) == Exit.DONE
+    printed = capsys.readouterr()
+    assert warning in " ".join(printed.err.split())
+    assert "Warning" not in printed.out
+    assert run(["recovery", command, "bank"]) == Exit.DECLINED
+    assert " ".join(capsys.readouterr().out.split()).endswith(warning)
+
+
 def test_start_dry_run_uses_the_requested_format(kubectl: Stub, capsys: pytest.CaptureFixture[str], wording) -> None:
     world = phases.running()
     kubectl.put("ccfnetworks", phases.network_object(world))

@@ -42,7 +42,8 @@ UNANSWERED = "Unanswered"
 recovery = typer.Typer(
     no_args_is_help=True,
     help="Inspect and control disaster recovery.\n\nEach decision creates a CCFRecoveryDecision, which remains as a "
-    "record. Use --dry-run to print the object if you want to apply it with another tool.",
+    "record. Use --dry-run to print the object if you want to apply it with another tool. It also prints what the "
+    "decision can lose, on the standard error stream.",
 )
 
 Volume = Annotated[

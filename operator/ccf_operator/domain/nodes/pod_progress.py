@@ -46,7 +46,7 @@ _DESCRIPTIONS = {
     PodState.CREATING: "A container has not been created.",
     PodState.STAGING: "The stage container has not finished reading the ledger.",
     PodState.STAGED: "The stage container succeeded, but CCF has not started.",
-    PodState.RUNNING: "The pod is running.",
+    PodState.RUNNING: "The pod has started.",
     PodState.ENDED: "The pod has terminated.",
     PodState.REJECTED: "The pod was rejected.",
 }

@@ -1,4 +1,4 @@
-"""This module records and describes nodes that are running but do not respond.
+"""This module records and describes nodes that do not respond although their pods were last reported as running.
 
 A lack of response proves nothing, so the operator takes no action. It reports the problem because the usual cause is
 the network between the operator and the nodes, which administrators can fix quickly once they know where to look.
@@ -79,11 +79,19 @@ def unresponsive_nodes(records: Iterable[NodeRecord], now: datetime) -> list[Nod
 
 
 def describe_unresponsive(record: NodeRecord) -> str:
-    """Describe where and why a node does not respond. Return an empty string if it responds."""
+    """Describe where and why a node does not respond. Return an empty string if it responds.
+
+    A pod keeps its last state after its host loses power, so the node counts as running only on a Ready host.
+    """
     silence = record.silence
     if silence is None:
         return ""
+    if silence.machine_ready is False:
+        host = f"Kubernetes node {record.machine.name}" if record.machine is not None else "Kubernetes node"
+        return f"Node {record.name} does not respond, and its {host} is not Ready."
     why = f" ({silence.words})" if silence.words else ""
+    if silence.machine_ready is None:
+        return f"Node {record.name} does not respond at {silence.address}{why}."
     return f"Node {record.name} is running but does not respond at {silence.address}{why}."
 
 

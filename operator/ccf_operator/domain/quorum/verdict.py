@@ -128,7 +128,7 @@ def is_same_participation(status: NetworkStatus, stored: str, current: QuorumEvi
 
 
 def _describe_unresponsive(context: ReadOnlyContext) -> str:
-    """Describe the service's nodes that are running but do not respond. The text is empty if there are none."""
+    """Describe the service's nodes that do not respond. The text is empty if there are none."""
     return describe_all_unresponsive(unresponsive_nodes(context.status.service_nodes(), context.now))
 
 

@@ -118,6 +118,22 @@ def test_host_readiness_is_recorded_for_an_unresponsive_node(machines: Any, read
     assert silence.machine_ready is ready
 
 
+@pytest.mark.parametrize(
+    ("machines", "is_called_running", "blames_host"),
+    [
+        pytest.param({"m1": machine()}, True, False, id="Ready"),
+        pytest.param({"m1": machine(ready=False)}, False, True, id="not Ready"),
+        pytest.param(None, False, False, id="Nodes cannot be read"),
+    ],
+)
+def test_node_is_called_running_only_if_its_kubernetes_node_is_ready(
+    machines: Any, is_called_running: bool, blames_host: bool
+) -> None:
+    text = describe_unresponsive(first_node(reconcile(status(record("a")), TIMED_OUT, 100, machines=machines)))
+    assert ("running" in text) == is_called_running
+    assert ("Kubernetes node m1 is not Ready" in text) == blames_host
+
+
 def test_cause_is_cleared_when_the_address_changes() -> None:
     first = reconcile(status(record("a")), TIMED_OUT, 100)
     moved = reconcile(first.status, REPLY_PENDING, 140, pods={"a": pod("a", ip="fd00::7")})

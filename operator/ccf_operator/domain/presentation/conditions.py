@@ -328,7 +328,8 @@ def summarize_version(version: CCFVersion | None) -> ConditionState:
         problem = f"CCF {version} has known bugs in disaster recovery. CCF {OLDEST_RECOMMENDED} fixes them."
     first = intermediate_release(version)
     path = f"CCF {NEWEST}" if first is None else f"CCF {first} first, and then to CCF {NEWEST}"
-    message = Message(f"{problem} The operator keeps running this version.", (Step(f"Upgrade spec.image to {path}."),))
+    upgrade = Step(f"This can wait until the service is healthy. Then upgrade spec.image to {path}.")
+    message = Message(problem, (upgrade,))
     return ConditionState(True, advisory.value, str(message))
 
 

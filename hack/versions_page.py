@@ -80,7 +80,8 @@ Support for CCF 6.0 ended on {END_OF_SUPPORT[6]}. As far as is known, 6.0 has no
 snapshots from 6.0 only up to 7.0.24.
 
 If a node runs 6.0 or a release older than {OLDEST_RECOMMENDED}, the `VersionOutdated` condition is True and
-`kubectl ccf status` shows a warning. The network keeps running, and the warning does not affect `Ready`.
+`kubectl ccf status` shows a warning. The network keeps running, and the warning does not affect `Ready`. During an
+outage, the warning shrinks to one line. Restore the service first, and upgrade afterwards.
 
 ## Upgrades
 

@@ -15,6 +15,8 @@ from ccf_operator.api.decision import Action
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.cli.cluster.network import Network, Pod
 from model.world import UID, World
+from support.cli.kubectl_stub import Stub
+from support.cli.pod_objects import pod_object
 
 
 @dataclass(frozen=True)
@@ -30,6 +32,18 @@ def network_object(world: World) -> dict[str, Any]:
     """Return the world's CCFNetwork as kubectl returns it."""
     status = to_stored(json.loads(world.status.model_dump_json(by_alias=True, exclude_none=True)))
     return {"metadata": {"name": "bank", "namespace": "prod", "uid": UID}, "spec": {}, "status": status}
+
+
+def pod_objects(world: World) -> list[dict[str, Any]]:
+    """Return the world's pods as kubectl returns them."""
+    return [pod_object(pod, world.now) for pod in world.observe().pods.values()]
+
+
+def put_network(kubectl: Stub, world: World) -> None:
+    """Add the world's CCFNetwork and its pods. Without the pods, the plugin reports that the status is stale."""
+    kubectl.put("ccfnetworks", network_object(world))
+    for pod in pod_objects(world):
+        kubectl.put("pods", pod)
 
 
 def observe(world: World, *foreign: str) -> ObservedNetwork:

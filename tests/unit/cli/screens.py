@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from ccf_operator.cli.cluster.network import Network
+from ccf_operator.cli.cluster.staleness import Staleness
 from ccf_operator.cli.display.cluster_flags import selecting, with_flags
 from ccf_operator.cli.display.output import Commands
 from ccf_operator.cli.display.terminal import plain
@@ -11,10 +12,10 @@ from ccf_operator.cli.views.screen import screen
 from support.cli.phases import ObservedNetwork
 
 
-def shown(observed: ObservedNetwork, width: int = 80, *flags: str) -> str:
+def shown(observed: ObservedNetwork, width: int = 80, *flags: str, staleness: Staleness | None = None) -> str:
     out = plain(width)
     with selecting(flags), out.capture() as captured:
-        out.print(screen(observed.network, observed.node_answers, observed.now), crop=False)
+        out.print(screen(observed.network, observed.node_answers, observed.now, staleness=staleness), crop=False)
     return "".join(f"{line.rstrip()}\n" for line in captured.get().splitlines())
 
 

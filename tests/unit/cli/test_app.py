@@ -45,7 +45,7 @@ def test_every_exit_code_is_documented() -> None:
 
 
 def test_piped_status_is_plain_text_within_80_columns(kubectl: Stub, capsys: pytest.CaptureFixture[str]) -> None:
-    kubectl.put("ccfnetworks", phases.network_object(phases.running()))
+    phases.put_network(kubectl, phases.running())
     assert run(["status", "bank", "--offline", "-n", "prod", "--context", "there"]) == Exit.DONE
     said = capsys.readouterr().out
     assert "Running" in said

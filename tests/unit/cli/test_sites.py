@@ -23,6 +23,7 @@ from ccf_operator.contract.archive import Task
 from ccf_operator.domain.observation import DecisionView
 from model.site_history import Site, active_site
 from support.cli.phases import network_object
+from support.cli.pod_objects import pod_object
 
 FAILOVER, SWITCHOVER = ["failover", "bank", "--fenced-site"], ["switchover", "bank", "--to-site"]
 
@@ -73,6 +74,8 @@ def sites(monkeypatch):
             return json.dumps(before)
         if kind == "ccfarchives" and site.name == "east":
             raise KubectlFailed("Forbidden")
+        if kind == "pods":
+            return json.dumps({"items": [pod_object(pod, site.now) for pod in site.observe().pods.values()]})
         return json.dumps({"items": [archive(Ready=False)] if kind == "ccfarchives" else []})
 
     monkeypatch.setattr(Kubectl, "run", respond)
@@ -183,3 +186,12 @@ def test_check_judges_an_archive_only_if_the_network_has_or_needs_one(standby, f
     spec = _sites()["west"].spec.model_copy(update={"standby": standby})
     found = found if isinstance(found, Refused) else archive_of("bank", found)
     assert [one.result for one in judge_archive(spec, found, has_site=False)] == results
+
+
+def test_standby_whose_followers_are_gone_is_not_shown_as_following(sites, capsys):
+    sites["west"].archive_pods.clear()
+    assert run(["status", "bank", "--context=west", "--offline"]) == Exit.DONE
+    said = capsys.readouterr().out
+    assert "operator-not-working.md" in said
+    assert "This standby follows" not in said
+    assert "lag unknown" in said

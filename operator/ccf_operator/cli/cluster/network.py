@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from datetime import datetime
 from typing import Any
 
 from ccf_operator.api.archive import CCFArchiveSpec, CCFArchiveStatus
@@ -12,12 +13,21 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, Object, cluster_failure
 from ccf_operator.cli.cluster.tolerant_reading import read_spec, read_status
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.contract.archive import Task
 from ccf_operator.contract.layout import CCF
 from ccf_operator.model import labels
 from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.pod_address import pod_address
 
 ARCHIVES = f"{labels.ARCHIVE_PLURAL}.{labels.GROUP}"
+
+
+@dataclass(frozen=True)
+class PodEnd:
+    """Describes how a pod finished. The fields are None unless the kubelet reported the exit of its CCF container."""
+
+    exit_code: int | None = None
+    at: datetime | None = None
 
 
 @dataclass(frozen=True)
@@ -31,6 +41,13 @@ class Pod:
     running: bool
     helper_for: str | None = None
     """The UID of the CCFNetwork that owns this pod, if the operator created it as a helper pod. Otherwise None."""
+    created_for: str | None = None
+    """The UID of the CCFNetwork for which an operator created this pod, or the pod that this one is a copy of."""
+    is_follower: bool = False
+    end: PodEnd | None = None
+    ready: bool | None = None
+    """The pod's Ready condition, or None if it has none."""
+    ready_changed_at: datetime | None = None
 
 
 @dataclass(frozen=True)
@@ -131,16 +148,37 @@ def from_objects(raw: Object, pods: list[Object]) -> Network:
     )
 
 
+def parse_time(text: str | None) -> datetime | None:
+    """Parse a time that the API server has validated. Return None if it is missing."""
+    return datetime.fromisoformat(text) if text else None
+
+
 def _pod(raw: Object) -> Pod:
-    status = raw.get("status") or {}
+    metadata, status = raw["metadata"], raw.get("status") or {}
+    pod_labels = metadata.get("labels") or {}
+    readiness = next((one for one in status.get("conditions") or () if one["type"] == "Ready"), None)
     return Pod(
-        raw["metadata"]["name"],
-        raw["metadata"]["uid"],
-        pod_address(status),
-        (raw.get("spec") or {}).get("nodeName"),
-        _is_running(status) and labels.STAGING not in (raw["metadata"].get("labels") or {}),
-        _helped_network(raw["metadata"]),
+        name=metadata["name"],
+        uid=metadata["uid"],
+        ip=pod_address(status),
+        machine=(raw.get("spec") or {}).get("nodeName"),
+        running=_is_running(status) and labels.STAGING not in pod_labels,
+        helper_for=_helped_network(metadata),
+        created_for=(metadata.get("annotations") or {}).get(labels.NETWORK_UID),
+        is_follower=pod_labels.get(labels.ARCHIVE_TASK) == Task.FOLLOW,
+        end=_end(status),
+        ready=readiness["status"] == "True" if readiness is not None else None,
+        ready_changed_at=parse_time(readiness.get("lastTransitionTime")) if readiness is not None else None,
     )
+
+
+def _end(status: Object) -> PodEnd | None:
+    """Return how a pod finished, or None. The CCF container decides, because a sidecar can keep the pod running."""
+    containers = status.get("containerStatuses") or ()
+    state: Object = next((one.get("state") or {} for one in containers if one["name"] == CCF), {})
+    if (terminated := state.get("terminated")) is not None:
+        return PodEnd(terminated.get("exitCode"), parse_time(terminated.get("finishedAt")))
+    return PodEnd() if status.get("phase") in ("Succeeded", "Failed") and "running" not in state else None
 
 
 def _is_running(status: Object) -> bool:

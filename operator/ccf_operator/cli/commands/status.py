@@ -21,6 +21,7 @@ from ccf_operator.cli.cluster.connectivity import Route, Routes, routes
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.cluster.network import Network, load, with_archive
 from ccf_operator.cli.cluster.node_queries import query_nodes
+from ccf_operator.cli.cluster.staleness import judge_staleness
 from ccf_operator.cli.connections.cluster_access import connect_session
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import redraw, write
@@ -28,13 +29,14 @@ from ccf_operator.cli.display.terminal import console, error_console
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.views.governance_view import Governance, read_ballots
 from ccf_operator.cli.views.screen import screen
+from ccf_operator.cli.views.staleness_view import staleness_fields
 
 WATCH_INTERVAL = 2.0
 """With --watch, the screen refreshes after this many seconds."""
 
 Watch = Annotated[bool, typer.Option("--watch", "-w", help="Refresh every two seconds until you press Ctrl-C.")]
 Offline = Annotated[
-    bool, typer.Option("--offline", help="Do not query the nodes. Show only the status that the operator wrote.")
+    bool, typer.Option("--offline", help="Do not query the nodes. Read only the CCFNetwork and its pods.")
 ]
 
 
@@ -60,6 +62,9 @@ async def status(
 
     The output includes the phase, who must act, the quorum, the nodes, the volumes and recent recoveries. In a narrow
     terminal, node and volume names are shortened, for example to …-0f1e2-3.
+
+    If the pods or the nodes contradict the stored status, the output shows the differences first, and how to check the
+    operator. JSON and YAML output then have the field 'stale'. The exit code is still 0.
     """
     network = await load(kubectl, name)
     async with routes(kubectl.within(network.namespace), connectivity) as open_routes:
@@ -117,12 +122,13 @@ def show(observation: Observation, output: Format) -> None:
 
 
 def _render(observation: Observation) -> RenderableType:
-    return screen(observation.network, observation.node_answers, datetime.now(UTC), observation.governance)
+    network, node_answers, now = observation.network, observation.node_answers, datetime.now(UTC)
+    return screen(network, node_answers, now, observation.governance, judge_staleness(network, node_answers, now))
 
 
 def document(observation: Observation) -> dict[str, Any]:
     """Return the status, the node responses and the governance state for JSON or YAML output."""
-    network = observation.network
+    network, now = observation.network, datetime.now(UTC)
     foreign_pods = sorted(pod.name for pod in network.foreign_pods)
     found = {
         "network": network.name,
@@ -135,6 +141,7 @@ def document(observation: Observation) -> dict[str, Any]:
         },
         "foreignPods": foreign_pods,
         "strangers": list(foreign_pods),  # deprecated
+        **staleness_fields(network, judge_staleness(network, observation.node_answers, now), now),
     }
     if (archive := network.archive) is not None:
         shown = archive.status.model_dump(mode="json", by_alias=True, exclude_none=True)

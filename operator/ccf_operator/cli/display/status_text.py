@@ -39,6 +39,14 @@ def _prose(line: str) -> Text:
     return text
 
 
+def without_repeats(text: str, *shown: str) -> str:
+    """Return the text without the sentences that are part of a text that is already `shown`."""
+    for sentence in re.split(r"(?<=\.)\s+", text):
+        if any(sentence in earlier for earlier in shown):
+            text = re.sub(rf"{re.escape(sentence)} *", "", text, count=1)
+    return text.strip()
+
+
 def labelled_paragraphs(label: str, text: str, style: str) -> list[RenderableType]:
     """Return the `paragraphs` of the text with a label before the first one. Empty text gives an empty list."""
     parts = paragraphs(text)

@@ -9,21 +9,23 @@ from datetime import UTC, datetime
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.api.service_status import Verdict
+from ccf_operator.api.service_status import Participation, Verdict
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.ccf.states import LeadershipState
 from ccf_operator.cli.cluster.network import Network
+from ccf_operator.cli.cluster.service_health import ServiceHealth, sees_quorum, service_health
+from ccf_operator.cli.cluster.staleness import Certainty, Staleness
 from ccf_operator.cli.display.formatting import by_number, lineage, shorten, since
 from ccf_operator.cli.display.output import KUBERNETES_NODE, Cell, Commands, Rows, titled
-from ccf_operator.cli.display.status_text import labelled_paragraphs, paragraphs
+from ccf_operator.cli.display.status_text import labelled_paragraphs, paragraphs, without_repeats
 from ccf_operator.cli.views.advice import advise
 from ccf_operator.cli.views.attempt_view import attempt_section, history_section
 from ccf_operator.cli.views.governance_view import Governance, governance_status_section, members_section
+from ccf_operator.cli.views.nodes_view import nodes_section
+from ccf_operator.cli.views.outage_view import describe_impact, warning_sections
+from ccf_operator.cli.views.staleness_view import evidence_lines, operator_check
 from ccf_operator.domain.presentation.conditions import ConditionType
-from ccf_operator.domain.presentation.durability_summary import DURABILITY_PROBLEMS
 from ccf_operator.domain.presentation.platform_summary import PlatformReason
 from ccf_operator.domain.presentation.reasons import Runbook, runbook_of
 from ccf_operator.domain.presentation.restore_summary import describe_volumes
@@ -31,7 +33,6 @@ from ccf_operator.domain.volumes.dropped import kept_after_reuse
 from ccf_operator.model import names
 from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.plurals import counted
-from ccf_operator.model.txid import TxID
 
 _PHASES = {
     Phase.RUNNING: "good",
@@ -50,17 +51,34 @@ def screen(
     node_answers: Mapping[str, NodeAnswers],
     now: datetime,
     governance: Governance | None = None,
+    staleness: Staleness | None = None,
 ) -> RenderableType:
     """Render the status screen of a network.
 
     `node_answers` maps node names to their responses, and is empty if the nodes were not queried.
-    `governance` is set if the service is waiting for its members.
+    `governance` is set if the service is waiting for its members. `staleness` is the result of `judge_staleness`.
     """
-    sections = [_head(network, now), _next_step_section(network), *_warnings(network), *archive_sections(network)]
+    if staleness is None:
+        sections = _current_sections(network, node_answers, now, governance)
+    else:
+        sections = _stale_sections(network, node_answers, now, staleness)
+    return Group(*(line for section in sections for line in (section, "")))
+
+
+def _current_sections(
+    network: Network, node_answers: Mapping[str, NodeAnswers], now: datetime, governance: Governance | None
+) -> list[RenderableType]:
+    health = service_health(network.status)
+    sections = [
+        _head(network, node_answers, now),
+        _next_step_section(network),
+        *warning_sections(network.status),
+        *archive_sections(network, shows_lag=network.status.is_standby or health is ServiceHealth.UP),
+    ]
     if network.status.is_standby:  # it has no service and no nodes
         if network.status.surplus_claims is not None:
             sections.append(titled("Volumes", *_deletable_claims(network.status)))
-        return Group(*(line for section in sections for line in (section, "")))
+        return sections
     if governance is not None:
         sections.append(members_section(governance))
     elif network.status.governance is not None:
@@ -68,26 +86,54 @@ def screen(
     sections.append(_quorum(network, now))
     if network.status.attempt is not None:
         sections.append(attempt_section(network, network.status.attempt, now))
-    sections += [_nodes(network, node_answers, now), _volumes(network), _service(network, now)]
+    sections += [nodes_section(network, node_answers, now), _volumes(network), _service(network, health, now)]
     if network.status.history:
         sections.append(_history(network))
-    return Group(*(line for section in sections for line in (section, "")))
+    return sections
 
 
-def _head(network: Network, now: datetime) -> RenderableType:
+def _stale_sections(
+    network: Network, node_answers: Mapping[str, NodeAnswers], now: datetime, staleness: Staleness
+) -> list[RenderableType]:
+    """Render the evidence against the status, and only those stored facts that cannot mislead."""
     status = network.status
-    style = _PHASES.get(status.phase, "busy")
-    phase = status.standby.phase if status.standby is not None else status.phase.value
-    word = phase if status.reason in ("", phase) else f"{phase}/{status.reason}"
+    is_unconfirmed = staleness.certainty is Certainty.UNCONFIRMED
+    word = ("Status unconfirmed", "warn") if is_unconfirmed else ("Status not current", "bad")
+    title = _title(network, word, f" (last reported: {_phase(status)})" if status.reason else "")
+    head = Group(title, *evidence_lines(network, staleness, now))
+    sections: list[RenderableType] = [head, operator_check(staleness)]
+    if is_unconfirmed and status.next_step:
+        # The operator may be working. Its advice must then stay available, because this screen would never change.
+        sections.append(titled("Stored advice (follow it only if the operator works)", *advise(network)))
+    sections += archive_sections(network, shows_lag=False, title="Archive (last reported)")
+    if status.nodes or network.foreign_pods:
+        sections.append(nodes_section(network, node_answers, now, staleness))
+    if status.service.public_key is not None:
+        sections.append(titled("Service", *_service_identity(network, ServiceHealth.UNKNOWN, now)))
+    return sections
+
+
+def _head(network: Network, node_answers: Mapping[str, NodeAnswers], now: datetime) -> RenderableType:
+    status = network.status
     age = since(status.phase_since, now)
-    line = Text.assemble(
-        (network.name, "head"),
-        "  ",
-        (word, style),
-        (f" for {age}" if age else "", "dim"),
-        (f"  in namespace {network.namespace}", "dim"),
+    title = _title(network, (_phase(status), _PHASES.get(status.phase, "busy")), f" for {age}" if age else "")
+    lines: list[RenderableType] = [title, *paragraphs(_without_volume_list(network))]
+    lines += labelled_paragraphs("Impact:", describe_impact(status), "bad")
+    asked = [node_answers[record.name] for record in status.nodes if record.serving and record.name in node_answers]
+    if asked and sees_quorum(status) and not any(answers.reached for answers in asked):
+        lines.append(Text("This command could not connect to any node, so it cannot confirm the status.", style="warn"))
+    return Group(*lines)
+
+
+def _title(network: Network, styled_state: tuple[str, str], detail: str) -> Text:
+    return Text.assemble(
+        (network.name, "head"), "  ", styled_state, (detail, "dim"), (f"  in namespace {network.namespace}", "dim")
     )
-    return Group(line, *paragraphs(_without_volume_list(network)))
+
+
+def _phase(status: NetworkStatus) -> str:
+    phase = status.standby.phase if status.standby is not None else status.phase.value
+    return phase if status.reason in ("", phase) else f"{phase}/{status.reason}"
 
 
 def _without_volume_list(network: Network) -> str:
@@ -102,21 +148,11 @@ def _without_volume_list(network: Network) -> str:
     return message
 
 
-def _warnings(network: Network) -> list[RenderableType]:
-    """Return the messages of the conditions that are only warnings."""
-    return [
-        Group(*labelled_paragraphs("Warning:", condition.message, "warn"))
-        for condition in network.status.conditions
-        if (condition.type == ConditionType.VERSION_OUTDATED and condition.status == "True")
-        or (condition.type == ConditionType.VOLUME_FILLING and condition.status == "True")
-        or (condition.type == ConditionType.DURABLE and condition.reason in DURABILITY_PROBLEMS)
-        or (condition.type == ConditionType.SERVICES_READY and condition.status == "False")
-        or (condition.type == ConditionType.EVICTION_PROTECTED and condition.status == "False")
-    ]
+def archive_sections(network: Network, *, shows_lag: bool = True, title: str = "Archive") -> list[RenderableType]:
+    """Render the site's role and the archive's progress, if the network has an archive.
 
-
-def archive_sections(network: Network) -> list[RenderableType]:
-    """Render the site's role and the archive's progress, if the network has an archive."""
+    The lag is measured against the service's last commit, so it means nothing while that commit is unknown.
+    """
     site, archive = network.status.archive, network.archive
     parts: list[RenderableType] = []
     if site is not None and site.site is not None:
@@ -124,13 +160,13 @@ def archive_sections(network: Network) -> list[RenderableType]:
         if site.tx_id is not None:
             parts.append(Text(f"The last change of site kept the ledger up to TxID {site.tx_id}."))
     if archive is not None:
-        lag = "unknown" if archive.status.lag_seconds is None else f"{archive.status.lag_seconds}s"
+        lag = "unknown" if archive.status.lag_seconds is None or not shows_lag else f"{archive.status.lag_seconds}s"
         parts.append(Text(f"CCFArchive {archive.name} · TxID {archive.status.tx_id or 'unknown'} · lag {lag}"))
         if (at := archive.status.archived_at) is not None:
             parts.append(Text(f"The last known upload was at {at.astimezone(UTC):%Y-%m-%d %H:%M:%S} UTC."))
         if (ready := archive.status.condition(ConditionType.READY)) is not None and ready.status != "True":
             parts += labelled_paragraphs(f"{ready.reason}:", ready.message, "warn")
-    return [titled("Archive", *parts)] if parts else []
+    return [titled(title, *parts)] if parts else []
 
 
 def _next_step_section(network: Network) -> RenderableType:
@@ -145,109 +181,19 @@ def _quorum(network: Network, now: datetime) -> RenderableType:
     quorum, attempt = network.status.quorum, network.status.attempt
     chosen = attempt is not None and attempt.winner is not None
     age = since(quorum.since, now)
+    message = without_repeats(quorum.message, network.status.message)
     verdict = Text.assemble(
         (quorum.verdict.value, _VERDICTS.get(quorum.verdict, "dim")),
         (f" for {age}" if age else "", "dim"),
-        f"  {shorten(quorum.message)}" if quorum.message not in ("", network.status.message) else "",
+        f"  {shorten(message)}" if message else "",
     )
     rows = Rows("node", "observation", "age", network=network.name)
     for evidence in sorted(quorum.evidence, key=lambda one: by_number(one.node)):
-        rows.add(shorten(evidence.node), shorten(evidence.detail or evidence.observation), since(evidence.at, now))
+        detail = without_repeats(evidence.detail, network.status.message, quorum.message)
+        observation = "The node does not respond." if evidence.state is Participation.SILENT else evidence.observation
+        rows.add(shorten(evidence.node), shorten(detail or observation), since(evidence.at, now))
     shown = bool(quorum.evidence) and quorum.verdict is not Verdict.HEALTHY and not chosen
     return titled("Quorum before the recovery" if chosen else "Quorum", verdict, *([rows] if shown else []))
-
-
-def _nodes(network: Network, node_answers: Mapping[str, NodeAnswers], now: datetime) -> RenderableType:
-    status = network.status
-    shown, past = _shown_nodes(network)
-    zones = {record.name: record.machine.zone for record in shown if record.machine and record.machine.zone}
-    zone_column = ("zone",) if zones else ()
-    rows = Rows("node", "role", "state", KUBERNETES_NODE, *zone_column, "commit", "lag", network=network.name)
-    commits = [answers.commit for answers in node_answers.values() if answers.commit is not None]
-    front = max(commits, default=None)
-    for record in shown:
-        answers = node_answers.get(record.name)
-        rows.add(
-            record.name,
-            _role(record, answers),
-            _state(record, answers, now),
-            record.machine.name if record.machine else "–",
-            *(zones.get(record.name, "–") for _ in zone_column),
-            str(answers.commit) if answers and answers.commit else "–",
-            _lag(answers, front),
-        )
-    for pod in network.foreign_pods:
-        rows.add(pod.name, "–", Text("foreign pod", style="bad"), pod.machine or "–", *["–"] * (len(zone_column) + 2))
-    parts: list[RenderableType] = [rows] if shown or network.foreign_pods else [Text("None yet.", style="dim")]
-    for record in shown:
-        parts += labelled_paragraphs(f"{record.name}:", record.note or "", "warn")
-    for pod in network.foreign_pods:
-        parts += labelled_paragraphs(f"{pod.name}:", _describe_foreign_pod(node_answers.get(pod.name)), "bad")
-    if past:
-        parts.append(Text(f"Not shown: {counted(past, 'terminated node')}.", style="dim"))
-    parts += _placement(network)
-    ready = status.ready_nodes
-    return titled(f"Nodes  {ready} serving clients" if ready else "Nodes", *parts)
-
-
-def _placement(network: Network) -> list[RenderableType]:
-    """Render the message of the FailureTolerant condition, which is empty while the service is not running."""
-    found = next((one for one in network.status.conditions if one.type == ConditionType.FAILURE_TOLERANT), None)
-    if found is None:
-        return []
-    return labelled_paragraphs("Placement:", found.message, "warn" if found.status == "False" else "dim")
-
-
-def _describe_foreign_pod(answers: NodeAnswers | None) -> str:
-    service = f" It belongs to service {answers.network.service_key[:8]}…." if answers and answers.network else ""
-    return f"The operator did not create this pod.{service} Find out who did. Members must not sign anything for it."
-
-
-def _shown_nodes(network: Network) -> tuple[list[NodeRecord], int]:
-    """Return the nodes to show and the number of hidden nodes.
-
-    A terminated node is shown while it is still in the service's configuration. During a recovery it is hidden, because
-    the quorum evidence already lists it.
-    """
-    status = network.status
-    counted = set(status.configuration.nodes) if status.configuration and not status.attempt else set()
-    shown = [r for r in status.nodes if r.ended is None or r.node_id in counted]
-    return sorted(shown, key=lambda record: by_number(record.name)), len(status.nodes) - len(shown)
-
-
-def _role(record: NodeRecord, answers: NodeAnswers | None) -> str:
-    if record.ended is None and answers is not None and answers.consensus is not None:
-        roles = {LeadershipState.LEADER.value: "primary", LeadershipState.FOLLOWER.value: "backup"}
-        return roles.get(answers.consensus.leadership, "–")
-    return "–"
-
-
-def _state(record: NodeRecord, answers: NodeAnswers | None, now: datetime) -> Text:
-    if record.ended is not None:
-        code = f" ({record.ended.exit_code})" if record.ended.exit_code is not None else ""
-        return Text(f"terminated{code} {since(record.ended.at, now)} ago", style="bad")
-    if record.stop is not None:
-        return Text(f"stopping: {record.stop}", style="warn")
-    if answers is not None and answers.impostor:
-        return Text("wrong node identity", style="bad")
-    if record.absence is not None and not record.serving and record.joined_at is not None:
-        return Text(f"absent: {record.absence.cause}", style="bad")
-    if answers is not None and not answers.reached:
-        return Text("unresponsive", style="warn")
-    if record.serving:
-        return Text("serving", style="good") if record.serves_complete_ledger else Text("backfilling", style="busy")
-    state = answers.startup_state(record.command) if answers is not None else None
-    if state is not None and record.joined_at is None:
-        return Text(state, style="busy")
-    if record.joined_at is not None:
-        return Text("joined", style="good")
-    return Text("starting" if record.pod_uid else "planned", style="busy")
-
-
-def _lag(answers: NodeAnswers | None, front: TxID | None) -> str:
-    if answers is None or answers.commit is None or front is None:
-        return "–"
-    return str(max(front.seqno - answers.commit.seqno, 0))
 
 
 _SPARE_ROWS = 10
@@ -320,21 +266,10 @@ def _free(check: LedgerCheck | None) -> str:
     return f"{100 * check.free_bytes // check.size_bytes} %"
 
 
-def _service(network: Network, now: datetime) -> RenderableType:
-    service, mark = network.status.service, network.status.high_water_mark
-    if service.public_key is None:
+def _service(network: Network, health: ServiceHealth, now: datetime) -> RenderableType:
+    if network.status.service.public_key is None:
         return titled("Service", Text("Not created yet.", style="dim"))
-    versions = sorted({r.ccf_version for r in network.status.nodes if r.ended is None and r.ccf_version is not None})
-    details = [
-        *([" and ".join(versions)] if versions else []),
-        *([service.status] if service.status and network.status.attempt is None else []),
-        f"recoveries {service.recovery_count}",
-        *([f"created at {service.create_tx_id}"] if service.create_tx_id else []),
-        *([f"open for {since(service.opened_at, now)}"] if service.opened_at else ["never open"]),
-        *([f"committed {mark.tx_id}"] if mark is not None and mark.service == service.public_key else []),
-    ]
-    key = Text.assemble(("key ", "dim"), service.public_key)
-    parts: list[RenderableType] = [Text(" · ".join(details)), key]
+    parts = _service_identity(network, health, now)
     attempt = network.status.attempt
     if attempt is not None and attempt.winner is not None:
         winner = attempt.winner
@@ -342,6 +277,24 @@ def _service(network: Network, now: datetime) -> RenderableType:
         parts += [Text(offered, style="ask"), Text.assemble(("key ", "dim"), winner.public_key)]
     parts += [*_platform(network), *_operator_member(network)]
     return titled("Service" if attempt is None else "Service before the recovery", *parts)
+
+
+def _service_identity(network: Network, health: ServiceHealth, now: datetime) -> list[RenderableType]:
+    """Render the state and the key of the recorded service. It counts as open only while it has a quorum."""
+    service, mark = network.status.service, network.status.high_water_mark
+    versions = sorted({r.ccf_version for r in network.status.nodes if r.ended is None and r.ccf_version is not None})
+    is_up = health is ServiceHealth.UP
+    state = {ServiceHealth.UP: service.status, ServiceHealth.DOWN: "Down", ServiceHealth.UNKNOWN: "State unknown"}
+    details = [" and ".join(versions), state[health], f"recoveries {service.recovery_count}"]
+    if service.create_tx_id:
+        details.append(f"created at {service.create_tx_id}")
+    if service.opened_at is None and health is not ServiceHealth.UNKNOWN:
+        details.append("never open")
+    elif is_up:
+        details.append(f"open for {since(service.opened_at, now)}")
+    if mark is not None and mark.service == service.public_key:
+        details.append(f"committed {mark.tx_id}" if is_up else f"committed at least {mark.tx_id}")
+    return [Text(" · ".join(filter(None, details))), Text.assemble(("key ", "dim"), service.public_key or "")]
 
 
 def _platform(network: Network) -> list[RenderableType]:

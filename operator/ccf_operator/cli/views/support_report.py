@@ -24,6 +24,7 @@ from ccf_operator.cli.cluster.connectivity import Route, routes
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, cluster_failure
 from ccf_operator.cli.cluster.network import Network, load, with_archive
 from ccf_operator.cli.cluster.node_queries import query_nodes
+from ccf_operator.cli.cluster.staleness import judge_staleness
 from ccf_operator.cli.display.redaction import redact, redact_object
 from ccf_operator.cli.display.terminal import plain
 from ccf_operator.cli.errors import Exit, Failure
@@ -74,7 +75,9 @@ async def collect_report(kubectl: Kubectl, name: str, connectivity: Route) -> di
     files["nodes.json"] = json.dumps(
         {name: asdict(answers) for name, answers in node_answers.items()}, indent=1, default=str
     )
-    files["status.txt"] = _as_text(screen(network, node_answers, datetime.now(UTC)))
+    now = datetime.now(UTC)
+    staleness = judge_staleness(network, node_answers, now)
+    files["status.txt"] = _as_text(screen(network, node_answers, now, staleness=staleness))
     return files
 
 

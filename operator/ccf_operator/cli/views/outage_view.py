@@ -1,0 +1,65 @@
+"""Renders the parts of the status screen that change during an outage: its impact, and the warnings."""
+
+from __future__ import annotations
+
+from rich.console import Group, RenderableType
+from rich.text import Text
+
+from ccf_operator.api.reasons import Reason
+from ccf_operator.api.status import Condition, NetworkStatus, Phase
+from ccf_operator.cli.cluster.service_health import ServiceHealth, service_health
+from ccf_operator.cli.display.status_text import labelled_paragraphs
+from ccf_operator.domain.presentation.availability import fails_clients_despite_quorum
+from ccf_operator.domain.presentation.conditions import ConditionType
+from ccf_operator.domain.presentation.durability_summary import DURABILITY_PROBLEMS
+
+_INCIDENT_PHASES = (Phase.DEGRADED, Phase.RECOVERING, Phase.AWAITING_MEMBERS, Phase.BLOCKED)
+
+_CAN_WAIT: dict[str, str] = {
+    ConditionType.VERSION_OUTDATED: "the CCF version is outdated",
+    ConditionType.EVICTION_PROTECTED: "pods lack protection from eviction",
+}
+"""The short form of the warnings that have no part in an outage. Any other warning may name its cause."""
+
+
+def describe_impact(status: NetworkStatus) -> str:
+    """Describe what an outage means for clients. The result is empty if the status shows no outage."""
+    if status.is_superseded or status.phase is Phase.DELETING:
+        return ""  # Clients are not meant to use this network any longer.
+    if status.service.opened_at is None and status.attempt is None:
+        return ""  # The service has never had clients.
+    if service_health(status) is ServiceHealth.DOWN:
+        if status.attempt is not None and status.attempt.winner is not None:
+            return "Clients cannot use the service until it is open again."
+        return "Clients cannot write until the service is recovered and the members have opened it."
+    if status.reason == Reason.QUORUM_SUSPECTED:
+        return "Clients may be unable to write. The nodes may have commits that the operator has not seen."
+    return ""
+
+
+def warning_sections(status: NetworkStatus) -> list[RenderableType]:
+    """Render the conditions that are only warnings. During an incident, those that can wait share one line."""
+    warnings = [condition for condition in status.conditions if _is_warning(condition)]
+    postponed = [one for one in warnings if one.type in _CAN_WAIT] if _has_incident(status) else []
+    sections: list[RenderableType] = [
+        Group(*labelled_paragraphs("Warning:", one.message, "warn")) for one in warnings if one not in postponed
+    ]
+    if postponed:
+        sections.append(Text(f"This can wait: {', and '.join(_CAN_WAIT[one.type] for one in postponed)}.", style="dim"))
+    return sections
+
+
+def _has_incident(status: NetworkStatus) -> bool:
+    if status.is_standby:
+        return status.reason != Reason.FOLLOWING
+    return status.phase in _INCIDENT_PHASES or fails_clients_despite_quorum(status)
+
+
+def _is_warning(condition: Condition) -> bool:
+    return (
+        (condition.type == ConditionType.VERSION_OUTDATED and condition.status == "True")
+        or (condition.type == ConditionType.VOLUME_FILLING and condition.status == "True")
+        or (condition.type == ConditionType.DURABLE and condition.reason in DURABILITY_PROBLEMS)
+        or (condition.type == ConditionType.SERVICES_READY and condition.status == "False")
+        or (condition.type == ConditionType.EVICTION_PROTECTED and condition.status == "False")
+    )

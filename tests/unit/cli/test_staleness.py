@@ -234,6 +234,18 @@ def test_offline_status_reports_crashed_pods_and_exits_with_0(
     assert kinds == {"ccfnetworks", "pods", "ccfarchives"}, "no other permission is needed"
 
 
+def test_plan_offers_nothing_if_the_pods_contradict_the_status(
+    kubectl: Stub, capsys: pytest.CaptureFixture[str]
+) -> None:
+    phases.put_network(kubectl, crashed())
+    assert run(["recovery", "plan", "bank"]) == Exit.DONE
+    said = capsys.readouterr().out
+    assert "operator-not-working.md" in said
+    assert "recovery start" not in said
+    assert run(["recovery", "plan", "bank", "-o", "json"]) == Exit.DONE
+    assert {"stale", "choices"} <= json.loads(capsys.readouterr().out).keys()
+
+
 def test_pods_that_cannot_be_listed_are_not_reported_as_deleted(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

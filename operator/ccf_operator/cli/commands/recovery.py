@@ -11,7 +11,7 @@ from typing import Annotated, Any
 
 import typer
 import yaml
-from rich.console import Console
+from rich.console import Console, Group
 from rich.text import Text
 
 from ccf_operator.api.decision import Action, DecisionState
@@ -21,6 +21,7 @@ from ccf_operator.cli.cluster import decisions
 from ccf_operator.cli.cluster.decisions import Decision
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, cluster_failure
 from ccf_operator.cli.cluster.network import Network, load
+from ccf_operator.cli.cluster.staleness import Certainty, judge_staleness
 from ccf_operator.cli.display.cluster_flags import with_flags, with_flags_in_text
 from ccf_operator.cli.display.formatting import Format
 from ccf_operator.cli.display.output import message_console, print_sections, titled, write
@@ -30,6 +31,7 @@ from ccf_operator.cli.governance.confirmation import confirm
 from ccf_operator.cli.views import recovery_plan
 from ccf_operator.cli.views.choices import render_consequence, stakes_of
 from ccf_operator.cli.views.history_view import attempt_details, history_list
+from ccf_operator.cli.views.staleness_view import evidence_lines, operator_check, staleness_fields
 from ccf_operator.domain.backup_text import describe_backups, restored_backups
 from ccf_operator.domain.presentation.consequences import of_decision
 from ccf_operator.inputs.kubectl_yaml import Dumper
@@ -79,17 +81,21 @@ async def plan(kubectl: Kubectl, name: NetworkName, output: Output = Format.TEXT
     The output includes the operator's reasons and any possible data loss. The command changes nothing.
     """
     network = await load(kubectl, name)
-    result = recovery_plan.plan(network)
+    result, now = recovery_plan.plan(network), datetime.now(UTC)
+    staleness = judge_staleness(network, {}, now)
     if output is Format.TEXT:
-        console().print(recovery_plan.render(network, result, datetime.now(UTC)), crop=False)
+        if staleness is not None:
+            print_sections(console(), Group(*evidence_lines(network, staleness, now)), operator_check(staleness))
+        if staleness is None or staleness.certainty is Certainty.UNCONFIRMED:
+            console().print(recovery_plan.render(network, result, now), crop=False)
         return
     choices = [
         {"command": with_flags(choice.command), "effect": choice.effect, "consequence": str(choice.consequence)}
         for choice in result.choices
     ]
     result = replace(result, now=with_flags_in_text(result.now), why=tuple(map(with_flags_in_text, result.why)))
-    backups = _backup_fields(network)
-    write({**asdict(result), "choices": choices, "possibleLoss": list(result.possible_loss), **backups}, output)
+    optional = _backup_fields(network) | staleness_fields(network, staleness, now)
+    write({**asdict(result), "choices": choices, "possibleLoss": list(result.possible_loss), **optional}, output)
 
 
 def _backup_fields(network: Network) -> dict[str, Any]:

@@ -29,6 +29,7 @@ _WAIT_FOR_HOSTS = "If a host of this cluster is only off or cut off, bring it ba
 _FIND_USED_SERVICE = (
     "Find out which of the two services clients have used since the recovery began. You lose no data until you decide."
 )
+_LEAVE_NODES = "You lose no data while you leave the nodes alone."
 _COPY_LEDGERS = "The ledgers are safe while their pods run. Copy them out of the pods first."
 _ASKS_FIRST = "The operator asks you before it recovers with a possible loss."
 _ONLY_COPY = "A host that is off, but will return with its disk, may hold the only copy of committed transactions."
@@ -116,9 +117,7 @@ def of_stopping(stakes: Stakes, nodes: Collection[str]) -> Consequence:
         "The node of a deleted pod never returns, although its volume stays. Without a quorum, a recovery follows, "
         "which can lose the transactions on a disk that it cannot read."
     )
-    return Harmful(
-        "You lose no data while you leave the nodes alone.", join_sentences(risk, *_who_accepts_loss(stakes))
-    )
+    return Harmful(_LEAVE_NODES, join_sentences(risk, *_who_accepts_loss(stakes)))
 
 
 def of_deleting_network(status: NetworkStatus) -> Consequence:
@@ -172,7 +171,10 @@ def _of_start(stakes: Stakes) -> Consequence:
     if destroyed := _describe_destroyed_ledgers(status, [record.name for record in status.nodes]):
         return Harmful(_COPY_LEDGERS, join_sentences(destroyed, *_who_accepts_loss(stakes)))
     outage = None if status.quorum.verdict is Verdict.LOST else "A recovery stops every node, and you cannot undo that."
-    return Harmful(_WAIT_FOR_HOSTS, join_sentences(outage, _ONLY_COPY, *_who_accepts_loss(stakes)))
+    if _may_have_host_off(status):
+        return Harmful(_WAIT_FOR_HOSTS, join_sentences(outage, _ONLY_COPY, *_who_accepts_loss(stakes)))
+    risk = "It can lose the transactions on a disk that it cannot read."
+    return Harmful(_LEAVE_NODES, join_sentences(outage, risk, *_who_accepts_loss(stakes)))
 
 
 def _of_approval(stakes: Stakes) -> Consequence:
@@ -263,6 +265,15 @@ def _has_quorum(status: NetworkStatus) -> bool:
     is_open = status.service.opened_at is not None and status.attempt is None and status.start is None
     is_current = status.outdated is None and not status.is_superseded
     return is_open and is_current and status.quorum.verdict in (Verdict.HEALTHY, Verdict.DEGRADED)
+
+
+def _may_have_host_off(status: NetworkStatus) -> bool:
+    """Return whether a node has terminated, or is unresponsive on a Kubernetes node that is not known to be Ready."""
+    if status.quorum.verdict is Verdict.LOST:
+        return True
+    voters = status.configuration.nodes if status.configuration is not None else ()
+    nodes = [record for record in status.nodes if record.ended is None or record.node_id in voters]
+    return any(record.ended or (record.silence and not record.silence.machine_ready) for record in nodes)
 
 
 def _others_form_quorum(status: NetworkStatus, nodes: Collection[str]) -> bool:

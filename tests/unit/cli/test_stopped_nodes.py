@@ -81,6 +81,31 @@ def test_wrong_name_submits_nothing(history, capsys):
     assert history.decisions == []
 
 
+@pytest.mark.parametrize(
+    "values",
+    [["{a},{b}"], ["pod/{a}", "pods/{b}"], [" {a} , pod/{b}\n"], ["{a}\r\n", "\t{b}"], ["{b},{a}", "pod/{a}"]],
+    ids=["comma", "prefixes", "white space in a list", "white space around", "duplicate"],
+)
+def test_each_form_of_the_names_gives_the_same_decision(history, capsys, values):
+    a, b = sorted(seen_alive(history))
+    flags = [word for value in values for word in ("--stopped-node", value.format(a=a, b=b))]
+    assert run([*ABORT, *flags, "--dry-run", "-o", "json"]) == 0
+    assert json.loads(capsys.readouterr().out)["spec"]["stoppedNodes"] == [a, b]
+
+
+@pytest.mark.parametrize("value", ["", " ", ",", "pod/", "{a},", "{a}, ,{a}"])
+def test_empty_name_is_an_error_and_submits_nothing(history, capsys, value):
+    assert run([*ABORT, "--stopped-node", value.format(a=seen_alive(history)[0])]) == Exit.USAGE
+    assert "empty" in printed(capsys)
+    assert history.decisions == []
+
+
+def test_prefix_of_another_kind_submits_nothing(history, capsys):
+    assert run([*ABORT, "--stopped-node", f"node/{seen_alive(history)[0]}"]) == Exit.NOT_NOW
+    assert "You can name only these" in printed(capsys)
+    assert history.decisions == []
+
+
 def test_older_crd_gets_no_decision_without_the_names(history, capsys):
     history.has_old_crd = True
     assert run([*ABORT, "--stopped-node", seen_alive(history)[0]]) == Exit.CLUSTER

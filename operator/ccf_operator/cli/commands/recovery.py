@@ -17,6 +17,7 @@ from rich.text import Text
 from ccf_operator.api.decision import Action, DecisionState
 from ccf_operator.cli.arguments import completion_words
 from ccf_operator.cli.arguments.options import DecidingOptions, NetworkName, Output, on_cluster
+from ccf_operator.cli.arguments.stopped_nodes import parse_stopped_nodes
 from ccf_operator.cli.cluster import decisions
 from ccf_operator.cli.cluster.decisions import Decision
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, cluster_failure
@@ -67,7 +68,8 @@ StoppedNodes = Annotated[
     typer.Option(
         "--stopped-node",
         metavar="NAME",
-        help="CCF node that outlived a taint or a deleted Node, and that you have stopped since. Repeat for each node.",
+        help="CCF node that outlived a taint or a deleted Node, and that you have stopped since. Repeat the option, or "
+        "separate the names with commas. A name can start with pod/.",
     ),
 ]
 Number = Annotated[int | None, typer.Argument(metavar="ATTEMPT", help="Number of an attempt to show in detail.")]
@@ -181,7 +183,8 @@ async def abort(kubectl: Kubectl, name: NetworkName, deciding: DecidingOptions, 
     role is Standby again, or the ledger can fork.
     """
     if stopped:
-        await _decide(kubectl, name, lambda n: decisions.stopped_nodes_decision(n, stopped, deciding.reason), deciding)
+        nodes = parse_stopped_nodes(stopped)
+        await _decide(kubectl, name, lambda n: decisions.stopped_nodes_decision(n, nodes, deciding.reason), deciding)
     else:
         await _decide(kubectl, name, lambda network: decisions.abort_decision(network, deciding.reason), deciding)
 

@@ -6033,6 +6033,11 @@ spec:
                     type: array
                     items:
                       type: string
+                  skippedServices:
+                    description: Internal.
+                    type: array
+                    items:
+                      type: string
                   disksKept:
                     description: Internal.
                     type: array

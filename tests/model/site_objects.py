@@ -41,6 +41,14 @@ def without_files(backup: ClusterBackup, *volumes: str) -> ClusterBackup:
     return replace(backup, volumes=claims)
 
 
+def with_disks_of(backup: ClusterBackup, older: ClusterBackup, *volumes: str) -> ClusterBackup:
+    """Return the PVCs of a backup over the disks of an older one: these, or all that both have."""
+    claims = deepcopy(backup.volumes)
+    for name in volumes or claims.keys() & older.volumes.keys():
+        claims[name] = replace(deepcopy(older.volumes[name]), annotations=claims[name].annotations)
+    return replace(backup, volumes=claims)
+
+
 def manifests_of(site: Site) -> ClusterBackup:
     """Return what Git has of a site. `spec.restore` was only applied by hand."""
     spec = site.spec.model_copy(update={"restore": None})

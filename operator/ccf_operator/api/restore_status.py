@@ -164,6 +164,11 @@ class Adopted(StatusModel):
         description="Services that were opened after the adopted one and whose ledgers are not on any volume. Each "
         "item is one sentence.",
     )
+    skipped_services: Internal[list[str] | None] = Field(
+        default=None,
+        description="Key fingerprints of the later services that the PVC annotations named, although the disks have "
+        "the adopted one.",
+    )
     disks_kept: Internal[list[str]] = Field(
         default_factory=list,
         description="CCF node IDs of the nodes whose writes are all known to have reached their volumes.",

@@ -149,7 +149,7 @@ def test_disk_that_is_older_than_its_annotation_is_not_reported_as_the_later_ser
         annotate(claim, service_key="f" * 64, recovery_count=1)
     (volume,) = run(run(new_cluster(old, backup))).status.orphaned_volumes.volumes
     assert "The scan found only service" in volume.shows
-    assert volume.service is None
+    assert volume.service == old.status.service.public_key
 
 
 def test_restored_status_uses_no_empty_volume_and_keeps_its_commit_for_the_next_network():

@@ -18,6 +18,12 @@ from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.status import Counters, NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
+from ccf_operator.domain.adoption.older_disks import (
+    describe_skipped,
+    earlier_ledger,
+    earlier_ledgers,
+    skipped_services,
+)
 from ccf_operator.domain.adoption.restored_volume import backup_on, superseded_claim
 from ccf_operator.domain.adoption.volume_scan import (
     describe_scan,
@@ -131,7 +137,7 @@ def updated_orphaned_volumes(context: ReadOnlyContext) -> OrphanedVolumes | None
     known = _previous_scans(context.status.orphaned_volumes)
     volumes = [_describe(context, claim, known.get(claim.uid)) for claim in claims]
     waits = pods_possibly_running(context.observation) or any(volume.being_read for volume in volumes)
-    possible = _possible_services(annotations_of(claims), missing_ledgers(context))
+    possible = _possible_services(offered_ledgers(context), empty_volumes(context))
     return OrphanedVolumes(
         token=None if waits else _token(context, claims),
         volumes=volumes,
@@ -178,27 +184,60 @@ def adopt_volumes(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ado
             raise RefusedDecision(
                 f"PVC {claim.name} may hold the newest ledger, but the operator cannot read it: {newer}"
             )
-    annotated, missing = annotations_of(claims), missing_ledgers(context)
-    key = _select_service(annotated, missing, decision)
+    empty = empty_volumes(context)
+    key = _select_service(offered_ledgers(context), empty, decision)
+    annotated = _ledgers_to_adopt(context, key)
     adoption = adoption_of(context, decision.name, key, claims, annotated)
     recoveries = max(it.recovery_count for it in annotated.values() if it.service_key == key)
     possible_loss = _lost_later_services(context, key, recoveries) + _loss_of_unfinished_failover(claims, key)
     unconfirmed = unconfirmed_ledgers(context).values()
     rivals = [it for it in unconfirmed if it.service_key != key and it.recovery_count >= recoveries]
-    possible_loss += describe_missing(context, rivals)
+    loss_of_older_disks = describe_skipped(key, adoption.adopted.skipped_services or ())
+    possible_loss += describe_missing(context, rivals) + loss_of_older_disks
     adopted = adoption.adopted.model_copy(update={"possible_loss": possible_loss})
     adopted.copied_from = _original_of(context, adoption)
     counters = adoption.counters.model_copy()
     if context.uid in adopted.network_uids:  # Only the status was lost, so tokens of earlier attempts may still exist.
         counters.next_attempt = max(counters.next_attempt, recoveries + GAP)
-    volumes = ", ".join(sorted(name for name, it in annotated.items() if it.service_key == key and name not in missing))
+    offered = offered_ledgers(context)
+    volumes = ", ".join(sorted(name for name, it in offered.items() if it.service_key == key and name not in empty))
     message = f"The operator will recover the service with public key {key[:16]}… from {volumes}."
     if not volumes:
         message = f"The operator will try to recover the service with public key {key[:16]}…."
-    message = join_sentences(
-        message, *describe_missing(context, missing.values()), *describe_backups(adopted.backups or {})
-    )
+    missing = describe_missing(context, missing_ledgers(context).values())
+    message = join_sentences(message, *missing, *loss_of_older_disks, *describe_backups(adopted.backups or {}))
     return replace(adoption, adopted=adopted, counters=counters), message
+
+
+def offered_ledgers(context: ReadOnlyContext) -> dict[str, VolumeAnnotation]:
+    """Return the ledger that each orphaned volume stands for: the annotated one, unless its disk has an earlier one."""
+    claims = orphaned_claims(context)
+    return annotations_of(claims) | earlier_ledgers(context.observation, claims)
+
+
+def _ledgers_to_adopt(context: ReadOnlyContext, key: str) -> dict[str, VolumeAnnotation]:
+    """Return each volume's ledger for the recovery of a service.
+
+    An older disk counts only if it has that service. Otherwise, its annotation is still evidence of commits.
+    """
+    claims = orphaned_claims(context)
+    earlier = earlier_ledgers(context.observation, claims)
+    return annotations_of(claims) | {name: ledger for name, ledger in earlier.items() if ledger.service_key == key}
+
+
+def possible_loss_of_older_disks(context: ReadOnlyContext) -> list[str]:
+    """Return what is lost by recovering one of the services that the status offers, if older disks have it."""
+    claims = orphaned_claims(context)
+    return [
+        sentence
+        for key in _possible_services(offered_ledgers(context), empty_volumes(context))
+        for sentence in describe_skipped(key, skipped_services(claims, _ledgers_to_adopt(context, key)))
+    ]
+
+
+def empty_volumes(context: ReadOnlyContext) -> set[str]:
+    """Return the orphaned volumes on which the scan found neither the annotated ledger nor an earlier one."""
+    return missing_ledgers(context).keys() - earlier_ledgers(context.observation, orphaned_claims(context)).keys()
 
 
 def missing_ledgers(context: ReadOnlyContext) -> dict[str, VolumeAnnotation]:
@@ -238,13 +277,15 @@ def adoption_of(
     given = {volume.name: volume.next_generation for volume in context.status.volumes}
     newest = max(of_service.values(), key=lambda known: known.configuration.seqno if known.configuration else -1)
     deleted = {known.network_uid for known in of_service.values() if known.network_deleted}
+    adopted = _origin_of_ledgers(context, decision, network_uids, claims, of_service)
+    adopted.skipped_services = skipped_services(claims, of_service) or None
     return AdoptVolumes(
         inherited_from=[uid for uid in network_uids if uid in deleted],
         newest=newest.model_copy(deep=True),
         first_public_key=annotated_first_key(key, of_service.values()),
         high_water_mark=annotated_high_water_mark(key, of_service.values(), context.now),
         volumes=[_record(claim, annotated.get(claim.name), given.get(claim.name, 0)) for claim in claims],
-        adopted=_origin_of_ledgers(context, decision, network_uids, claims, of_service),
+        adopted=adopted,
         counters=counters_above_all_seen(context),
     )
 
@@ -445,6 +486,7 @@ def _select_service(annotated: dict[str, VolumeAnnotation], missing: Container[s
 
 def _token(context: ReadOnlyContext, claims: list[ClaimView]) -> str:
     what = [[claim.name, claim.uid, claim.annotations.get(VOLUME_ANNOTATION)] for claim in claims]
+    what += [[name, ledger.service_key] for name, ledger in earlier_ledgers(context.observation, claims).items()]
     if (key := service_without_volumes(context)) is not None:
         what.append([key])
     return f"found-{digest([context.uid, what], length=8)}"
@@ -453,8 +495,8 @@ def _token(context: ReadOnlyContext, claims: list[ClaimView]) -> str:
 def _describe(context: ReadOnlyContext, claim: ClaimView, known: OrphanedVolume | None) -> OrphanedVolume:
     since, read = (known.reading_since if known is not None else None), scan_progress(context.observation, claim, known)
     annotation, is_missing = annotation_on(claim), lacks_annotated_ledger(context.observation, claim)
-    ledger = None if is_missing else annotation
-    backup = backup_on(context, claim) if ledger is not None else None
+    ledger = earlier_ledger(context.observation, claim) if is_missing else annotation
+    backup = None if is_missing else backup_on(context, claim)
     shows = [f"The volume holds {describe_backup(backup)}."] if backup is not None else []
     shows += [backup.warning] if backup is not None and backup.warning is not None else []
     shows += _describe_annotation(annotation, is_final=is_scanned(claim)) if annotation is not None else ()

@@ -18,6 +18,7 @@ from ccf_operator.api.restore_status import WriteRisk
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.volume_annotation import Sighting, VolumeAnnotation, write_annotation
+from ccf_operator.domain.adoption.older_disks import is_evidence_of_loss, is_skipped
 from ccf_operator.domain.cluster.newer_formats import newer_annotation
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import AnnotateClaim
@@ -48,7 +49,9 @@ def annotation_changes(context: ReadOnlyContext) -> Iterator[AnnotateClaim]:
         return
     for volume in context.status.volumes:
         known = _current_annotation(context, volume)
-        if context.status.attempt is None or (known is None and context.status.promotion is not None):
+        is_new_follower = known is None and context.status.promotion is not None
+        is_of_skipped_service = known is not None and is_skipped(context.status, known)
+        if context.status.attempt is None or is_new_follower or is_of_skipped_service:
             wanted = annotation_of(context, volume) or _with_sightings(context, known)
         else:
             wanted = _with_sightings(context, known.model_copy(update={"final": False})) if known is not None else None
@@ -82,7 +85,10 @@ def final_annotations(context: ReadOnlyContext) -> Iterator[AnnotateClaim]:
 
 
 def annotation_of(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnotation | None:
-    """Return the annotation for a volume with the ledger of the last open service, or None for any other volume."""
+    """Return the annotation for a volume with the ledger of the last open service, or None for any other volume.
+
+    The result is also None while the PVC's annotation is the evidence of a later service.
+    """
     status = context.status
     service, mark = status.service, status.high_water_mark
     if service.opened_at is None or service.certificate is None or not volume.lineage:
@@ -90,6 +96,8 @@ def annotation_of(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeAnnot
     if volume.service != service.public_key:
         return None
     known = _current_annotation(context, volume)
+    if known is not None and is_evidence_of_loss(status, known):
+        return None
     if known is not None and (known.lineage, known.service_key) != (volume.lineage, volume.service):
         known = None
     writer = _last_writer(status, volume, known)

@@ -174,6 +174,13 @@ def lacks_annotated_ledger(observation: Observation, claim: ClaimView) -> bool:
     return _final_annotation(claim, pod) is None
 
 
+def scanned_ledger(observation: Observation, claim: ClaimView) -> VolumeAnnotation | None:
+    """Return the ledger that a finished scan found, while its pod exists."""
+    pod = _scanner(observation, claim)
+    report = _report(pod) if pod is not None else None
+    return report.annotation if report is not None else None
+
+
 def scan_failure(
     context: ReadOnlyContext, claim: ClaimView, since: datetime | None, read: StageProgress | None = None
 ) -> str | None:

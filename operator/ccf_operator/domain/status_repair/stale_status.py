@@ -22,6 +22,7 @@ from ccf_operator.api.volume_status import ReservedGeneration, VolumeRecord
 from ccf_operator.ccf.states import ServiceState, StartupState
 from ccf_operator.contract.stage_report import ExitCode, Reservation, parse_report
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
+from ccf_operator.domain.adoption.older_disks import is_skipped
 from ccf_operator.domain.adoption.orphaned_volumes import has_started_network
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import prove_pod_termination
@@ -259,7 +260,7 @@ def _check_adopted_volumes(context: ReadOnlyContext) -> Iterator[Evidence]:
         found = annotation_on(claim) if claim is not None else None
         if found is None or found.network_uid != context.uid or found.service_key == record.service:
             continue
-        if found.recovery_count > service.recovery_count:
+        if found.recovery_count > service.recovery_count and not is_skipped(context.status, found):
             what = "The annotation shows that the adopted service was already recovered, but the status does not."
             yield Evidence(f"PersistentVolumeClaim {record.name}", what)
 

@@ -14,7 +14,13 @@ from datetime import datetime, timedelta
 
 from ccf_operator.api.site_status import Promotion
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
-from ccf_operator.domain.adoption.orphaned_volumes import annotations_of, missing_ledgers, orphaned_claims
+from ccf_operator.domain.adoption.older_disks import earlier_ledgers
+from ccf_operator.domain.adoption.orphaned_volumes import (
+    annotations_of,
+    empty_volumes,
+    missing_ledgers,
+    orphaned_claims,
+)
 from ccf_operator.domain.adoption.volume_annotations import annotation_changes
 from ccf_operator.domain.adoption.volume_scan import is_scanned, scan_failure
 from ccf_operator.domain.archive.memory import memory_changes
@@ -46,11 +52,20 @@ def local_volumes(context: ReadOnlyContext, promotion: Promotion) -> dict[str, V
     """Return the annotations of the local volumes that hold the service to recover."""
     if promotion.claimed_at is None:
         return {}
-    ledgers = annotations_of(claim for claim in orphaned_claims(context) if not claim.deleting)
+    claims = [claim for claim in orphaned_claims(context) if not claim.deleting]
+    ledgers = annotations_of(claims) | _older_disks_to_rank(context, promotion, claims)
     chosen = _ledger_of_service_to_recover(context, promotion, ledgers)
     if chosen is None:
         return {}
     return {volume: ledger for volume, ledger in ledgers.items() if ledger.service_key == chosen.service_key}
+
+
+def _older_disks_to_rank(
+    context: ReadOnlyContext, promotion: Promotion, claims: list[ClaimView]
+) -> dict[str, VolumeAnnotation]:
+    """Return the ledgers on disks that are older than their annotations, unless the archive has the annotated one."""
+    annotated, earlier = annotations_of(claims), earlier_ledgers(context.observation, claims)
+    return {volume: ledger for volume, ledger in earlier.items() if annotated[volume].service_key != promotion.service}
 
 
 def _ledger_of_service_to_recover(
@@ -63,12 +78,12 @@ def _ledger_of_service_to_recover(
         return latest
     # A later service replaces the archive's, so it counts only if its ledger may exist. For the archive's own service,
     # the annotation of an empty volume is still evidence of commits.
-    missing = missing_ledgers(context)
+    empty = empty_volumes(context)
     return _latest(
         ledger
         for volume, ledger in ledgers.items()
         if ledger.service_key == promotion.service
-        or (volume not in missing and _is_unarchived_successor(context, promotion, volume, ledger))
+        or (volume not in empty and _is_unarchived_successor(context, promotion, volume, ledger))
     )
 
 

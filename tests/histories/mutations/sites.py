@@ -11,6 +11,10 @@ def _empty_volumes(name: str, /, **parameters: object) -> UnitTest:
     return UnitTest("histories.sites.test_empty_volumes", name, parameters)
 
 
+def _older_disks(name: str, /, **parameters: object) -> UnitTest:
+    return UnitTest("histories.sites.test_disks_older_than_annotations", name, parameters)
+
+
 def _active_site(name: str, **parameters: object) -> UnitTest:
     return UnitTest("histories.sites.test_active_site", name, parameters)
 
@@ -45,6 +49,29 @@ MUTATIONS = (
         "domain.adoption.orphaned_volumes.unconfirmed_ledgers",
         lambda _context: {},
         _empty_volumes("test_approval_names_the_later_service_of_a_volume_that_can_no_longer_be_scanned"),
+    ),
+    Mutation(
+        9,
+        "the approval of older disks does not name what their annotated service committed",
+        "domain.adoption.older_disks.describe_skipped",
+        lambda _earlier, _skipped: [],
+        _older_disks("test_adopted_service_opens_after_an_approval_that_names_the_later_one", nodes=1, recoveries=1),
+    ),
+    Mutation(
+        9,
+        "the adoption of older disks overwrites the annotation of the later service",
+        "domain.adoption.older_disks.is_evidence_of_loss",
+        lambda _status, _known: False,
+        _older_disks(
+            "test_later_service_is_named_again_if_the_adoption_is_lost_before_its_approval", how="lose_status"
+        ),
+    ),
+    Mutation(
+        34,
+        "a takeover overlooks the archive's service on disks that are older than their PVCs",
+        "domain.archive.takeover._older_disks_to_rank",
+        lambda _context, _promotion, _claims: {},
+        _older_disks("test_failover_recovers_older_disks_that_reach_further_than_the_archive", name=None),
     ),
     Mutation(
         33,

@@ -15,7 +15,15 @@ from model.bucket_model import Bucket, Upload
 from model.ccf_model import has_opened, last_tx_id
 from model.kubernetes_model import IMAGES
 from model.site_history import Site, active_site
-from model.site_objects import back_up, manifests_of, prepare_cluster, restore, restore_ledger, without_files
+from model.site_objects import (
+    back_up,
+    manifests_of,
+    prepare_cluster,
+    restore,
+    restore_ledger,
+    with_disks_of,
+    without_files,
+)
 
 EAST = 0
 WEST = 1
@@ -225,6 +233,8 @@ class Source(IntEnum):
     CURRENT_DISKS = 5
     CHOSEN_BACKUP = 6
     EMPTY_DISKS = 7
+    DISKS_OLDER_THAN_PVCS = 8
+    SOME_DISKS_OLDER_THAN_PVCS = 9
 
 
 def _original(sites: TwoSites) -> Site:
@@ -240,13 +250,18 @@ def _copy_cluster(sites: TwoSites, original: Site, source: Source) -> Site:
     administrator = sites.administrator
     site = sites.other(original)
     backups = administrator.backups[original]
-    backup = backups[-1] if backups and source is not Source.CURRENT_DISKS else back_up(original)
+    current = back_up(original)
+    backup = backups[-1] if backups and source is not Source.CURRENT_DISKS else current
     administrator.vacate(site)
     prepare_cluster(site, original)
     if source is Source.EMPTY_DISKS:
         backup = without_files(backup, *sorted(backup.volumes)[::2])
-    has_disks = source in (Source.OLDER_DISKS, Source.OLDER_DISKS_AND_STATUS, Source.CURRENT_DISKS, Source.EMPTY_DISKS)
+    elif source is Source.DISKS_OLDER_THAN_PVCS:
+        backup = with_disks_of(current, backup)
+    elif source is Source.SOME_DISKS_OLDER_THAN_PVCS:
+        backup = with_disks_of(current, backup, *sorted(current.volumes.keys() & backup.volumes.keys())[::2])
     is_backup = source in (Source.BACKUP, Source.CHOSEN_BACKUP)
+    has_disks = not is_backup and source not in (Source.GIT, Source.ARCHIVE)
     restore(site, backup if has_disks else manifests_of(original), with_status=source is Source.OLDER_DISKS_AND_STATUS)
     sites.vacant = None
     site.archive = None
@@ -270,6 +285,19 @@ def _replace_cluster(sites: TwoSites, site: Site, how: int, *, keeps_running: bo
     else:
         sites.administrator.fence(original)
     sites.invariants.promoted = _copy_cluster(sites, original, Source(how % len(Source)))
+
+
+def _mix_backups(sites: TwoSites, site: Site, how: int) -> None:
+    """Recover the service, and replace the cluster with its current PVCs over older disks. The original may run on."""
+    if (original := _original(sites)) in sites.serving():
+        if how % 4 >= 2:  # These disks may reach further than the archive, which never gets the later service.
+            original.paused_tasks.add(Task.ARCHIVE)
+            sites.write()
+            sites.administrator.backups[original].append(back_up(original))
+        _crash_nodes(sites, original, how)
+        sites.run(UNTIL_IDLE, with_members=True)
+    source = (Source.DISKS_OLDER_THAN_PVCS, Source.SOME_DISKS_OLDER_THAN_PVCS)[how % 2]
+    _replace_cluster(sites, site, source, keeps_running=how >= 6)
 
 
 def _clone_cluster(sites: TwoSites, site: Site, how: int) -> None:
@@ -383,6 +411,7 @@ SITE_EVENTS: dict[str, Callable[[TwoSites, Site, int], None]] = {
     "stop archiving": _stop_archiving,
     "replace cluster": _replace_cluster,
     "replace running cluster": lambda sites, site, how: _replace_cluster(sites, site, how, keeps_running=True),
+    "mix backups": _mix_backups,
     "clone cluster": _clone_cluster,
     "new prefix": lambda sites, site, how: sites.administrator.apply_archive(_newest(sites), Bucket()),
     "no access yet": lambda sites, site, how: sites.administrator.set_access(_newest(sites), is_down=True),

@@ -90,7 +90,7 @@ def _single_site_script(random: Random) -> Script:
         steps = (
             random.choice(themes),
             ("run", "run", "advice"),
-            (*["replace cluster"] * 4, "replace running cluster", "clone cluster", "crash nodes"),
+            (*["replace cluster"] * 3, "mix backups", "replace running cluster", "clone cluster", "crash nodes"),
             random.choice((("new prefix", "write"), ("no access yet",), random.choice(themes))),
             ("runbook",),
             random.choice(themes),

@@ -9,28 +9,27 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions.preconditions import why_not_name_nodes
-from ccf_operator.domain.nodes.signs_of_life import describe_signs_of_life, nodes_seen_alive
+from ccf_operator.domain.nodes.signs_of_life import describe_signs_of_life
 from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.message import Message, Step, listed, optional
 from ccf_operator.domain.presentation.offers import Offer
+from ccf_operator.domain.recovery.nodes_to_confirm import nodes_to_confirm
 from ccf_operator.domain.recovery.tokens import stopped_nodes_token
-from ccf_operator.model.command_lines import (
-    STOPPED_NODE_FLAG,
-)
+from ccf_operator.model.command_lines import STOPPED_NODE_FLAG
 
 
 def add_signs_of_life(context: ReadOnlyContext, message: Message) -> Message:
-    """Add the nodes that were seen alive to any message, and the steps unless an attempt has chosen its winner."""
+    """Add the nodes that were seen alive to any message, and the steps for those that the operator waits for."""
     status = context.status
     message = message.with_details(describe_signs_of_life(status))
     if any(STOPPED_NODE_FLAG in (step.command or "") for step in message.steps):
         return message
-    alive = nodes_seen_alive(status)
-    steps = stop_and_confirm(context, alive)
+    awaited = nodes_to_confirm(status)
+    steps = stop_and_confirm(context, awaited)
     if status.outdated is not None:
         return message.preceded_by(*steps)
     if status.attempt is None:
-        return message.followed_by(optional(_advise_on_keeping(context, alive), *steps)) if steps else message
+        return message.followed_by(optional(_advise_on_keeping(context, awaited), *steps)) if steps else message
     return message.followed_by(optional(*steps)) if status.attempt.winner is None else message
 
 

@@ -36,6 +36,7 @@ from ccf_operator.domain.presentation.consequences import of_taint
 from ccf_operator.domain.presentation.recovery_summary import EVERY_LEDGER_READ
 from ccf_operator.domain.quorum.quorum_loss import deciding_minority
 from ccf_operator.domain.recovery.data_loss.verdict import judge_data_loss
+from ccf_operator.domain.recovery.nodes_to_confirm import nodes_to_confirm
 from ccf_operator.domain.recovery.older_volumes import volumes_without_candidate
 from ccf_operator.domain.recovery.ranking import best_candidate, recovered_candidates
 from ccf_operator.domain.recovery.standing_approval import has_read_every_ledger
@@ -73,13 +74,14 @@ def plan(network: Network) -> RecoveryPlan:
         found,
         now=found.now if evidence in found.now else f"{found.now}\n{evidence}",
         why=(*(f"{record.name}: {record.alive_evidence}" for record in alive), *found.why),
-        choices=(*found.choices, *_confirmation(network, [record.name for record in alive])),
+        choices=(*found.choices, *_confirmation(network)),
     )
 
 
-def _confirmation(network: Network, nodes: list[str]) -> Choices:
+def _confirmation(network: Network) -> Choices:
     status = network.status
-    if why_not_decide(status, Action.ABORT, names_nodes=True) or why_not_name_nodes(status, nodes):
+    nodes = [record.name for record in nodes_to_confirm(status)]
+    if not nodes or why_not_decide(status, Action.ABORT, names_nodes=True) or why_not_name_nodes(status, nodes):
         return ()
     effect = "Only after you have stopped these nodes: lets them count as terminated."
     return (decide(network, Action.ABORT, effect, stopped_nodes=nodes),)

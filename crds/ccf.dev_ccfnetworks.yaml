@@ -5939,6 +5939,8 @@ spec:
                           type: string
                         recoveryCount:
                           type: integer
+                        laterService:
+                          type: string
                         backup:
                           description: The backup that the volume holds, if the volume was restored.
                           type: object
@@ -6663,6 +6665,8 @@ spec:
                           type: string
                         recoveryCount:
                           type: integer
+                        laterService:
+                          type: string
                         backup:
                           type: object
                           properties:

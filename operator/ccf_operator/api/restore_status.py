@@ -100,6 +100,11 @@ class OrphanedVolume(StatusModel):
     recovery_count: int | None = Field(
         default=None, description="Number of recoveries that CCF recorded for that service."
     )
+    later_service: str | None = Field(
+        default=None,
+        description="Key fingerprint of the service that the PVC's annotation names, if the disk is older and holds an "
+        "earlier service. A recovery from this volume loses everything that the later service committed.",
+    )
     backup: RestoredBackup | None = Field(
         default=None, description="The backup that the volume holds, if the volume was restored."
     )

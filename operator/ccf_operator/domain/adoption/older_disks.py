@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
+from ccf_operator.api.restore_status import OrphanedVolumes
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
 from ccf_operator.domain.adoption.volume_scan import lacks_annotated_ledger, scanned_ledger
@@ -64,6 +65,16 @@ def describe_skipped(earlier: str, skipped: Iterable[str]) -> list[str]:
         f"{later[:8]} still runs anywhere, the recovery forks the ledger."
         for later in skipped
     ]
+
+
+def describe_loss_of_adoption(found: OrphanedVolumes, volume: str | None) -> list[str]:
+    """Return the warnings about older disks for an Adopt decision. Without a volume, it adopts the latest service."""
+    named = [one for one in found.volumes if one.service is not None and volume in (None, one.name)]
+    if not named:
+        return []
+    key = max(named, key=lambda one: one.recovery_count or 0).service or ""
+    skipped = {one.later_service for one in found.volumes if one.service == key and one.later_service is not None}
+    return describe_skipped(key, sorted(skipped))
 
 
 def is_skipped(status: NetworkStatus, known: VolumeAnnotation) -> bool:

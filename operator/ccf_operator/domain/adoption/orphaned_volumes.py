@@ -225,16 +225,6 @@ def _ledgers_to_adopt(context: ReadOnlyContext, key: str) -> dict[str, VolumeAnn
     return annotations_of(claims) | {name: ledger for name, ledger in earlier.items() if ledger.service_key == key}
 
 
-def possible_loss_of_older_disks(context: ReadOnlyContext) -> list[str]:
-    """Return what is lost by recovering one of the services that the status offers, if older disks have it."""
-    claims = orphaned_claims(context)
-    return [
-        sentence
-        for key in _possible_services(offered_ledgers(context), empty_volumes(context))
-        for sentence in describe_skipped(key, skipped_services(claims, _ledgers_to_adopt(context, key)))
-    ]
-
-
 def empty_volumes(context: ReadOnlyContext) -> set[str]:
     """Return the orphaned volumes on which the scan found neither the annotated ledger nor an earlier one."""
     return missing_ledgers(context).keys() - earlier_ledgers(context.observation, orphaned_claims(context)).keys()
@@ -495,7 +485,8 @@ def _token(context: ReadOnlyContext, claims: list[ClaimView]) -> str:
 def _describe(context: ReadOnlyContext, claim: ClaimView, known: OrphanedVolume | None) -> OrphanedVolume:
     since, read = (known.reading_since if known is not None else None), scan_progress(context.observation, claim, known)
     annotation, is_missing = annotation_on(claim), lacks_annotated_ledger(context.observation, claim)
-    ledger = earlier_ledger(context.observation, claim) if is_missing else annotation
+    earlier = earlier_ledger(context.observation, claim)
+    ledger = earlier if is_missing else annotation
     backup = None if is_missing else backup_on(context, claim)
     shows = [f"The volume holds {describe_backup(backup)}."] if backup is not None else []
     shows += [backup.warning] if backup is not None and backup.warning is not None else []
@@ -517,6 +508,7 @@ def _describe(context: ReadOnlyContext, claim: ClaimView, known: OrphanedVolume 
         uid=claim.uid,
         service=ledger.service_key if ledger is not None else None,
         recovery_count=ledger.recovery_count if ledger is not None else None,
+        later_service=annotation.service_key if annotation is not None and earlier is not None else None,
         backup=backup,
         shows=" ".join(shows),
         reading_since=since,

@@ -1,5 +1,6 @@
 """Disks from before a recovery are restored under PVCs from after it."""
 
+import json
 from copy import deepcopy
 from dataclasses import dataclass
 from functools import cache
@@ -67,6 +68,12 @@ def rolled_back(old):
     return run(run(site))
 
 
+def annotate(site, **fields):
+    for claim in site.cluster.claims.values():
+        known = read_annotation(claim.annotations[VOLUME_ANNOTATION])
+        claim.annotations[VOLUME_ANNOTATION] = write_annotation(known.model_copy(update=fields))
+
+
 def adopt(site, **fields):
     site.decide(Action.ADOPT, token=site.status.orphaned_volumes.token, **fields)
     return run(run(site), after=50)
@@ -94,7 +101,8 @@ def test_status_offers_the_service_that_the_scan_found_and_names_the_loss():
     status = restored(old).status
     assert [volume.service for volume in status.orphaned_volumes.volumes] == [old.earlier]
     assert status.required_action.decision is Action.ADOPT
-    assert f"everything that service {old.later[:8]} committed" in status.next_step.partition("recovery adopt")[0]
+    warning = status.next_step.partition("recovery adopt")[0].partition("Warning:")[2]
+    assert f"everything that service {old.later[:8]} committed" in warning
     assert "leaves the PVCs empty" not in status.next_step
 
 
@@ -148,7 +156,7 @@ def test_later_service_is_recovered_if_one_disk_has_it():
     ledger = list(old.site.leader().log)
     site = restored(old, *sorted(old.disks.volumes)[:2])
     assert site.status.orphaned_volumes.to_choose_from == []
-    assert "everything that service" not in site.status.next_step
+    assert "from the older disks" not in site.status.next_step
     assert adopt(site).status.attempt.base_service == old.later
     assert_opens_with(site, ledger)
 
@@ -197,12 +205,19 @@ def test_owner_of_the_archive_recovers_the_later_service_from_it(name):
     assert_opens_with(adopt(rolled_back(old)), ledger)
 
 
+def test_ledger_of_another_history_is_not_offered():
+    old = recovered()
+    annotate(old.site, first_service_key=old.earlier)
+    site = restored(old)
+    assert "recovery adopt" in site.status.next_step
+    for scanner in site.cluster.scanners.values():
+        report = json.loads(scanner.found)
+        report["annotation"]["firstServiceKey"] = "f" * 64
+        scanner.found = json.dumps(report)
+    assert "recovery adopt" not in run(site).status.next_step
+
+
 def test_ledger_of_a_service_that_the_annotation_does_not_follow_is_not_offered():
     old = recovered()
-    for claim in old.site.cluster.claims.values():
-        expected = read_annotation(claim.annotations[VOLUME_ANNOTATION]).model_copy(update={"recovery_count": 0})
-        claim.annotations[VOLUME_ANNOTATION] = write_annotation(expected)
-    backup = with_disks_of(back_up(old.site), old.disks)
-    site = new_cluster(old.site, backup)
-    site.archive = None
-    assert "recovery adopt" not in run(run(site)).status.next_step
+    annotate(old.site, recovery_count=0)
+    assert "recovery adopt" not in restored(old).status.next_step

@@ -15,6 +15,7 @@ from ccf_operator.api.reasons import Reason
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.domain.adoption.older_disks import describe_loss_of_adoption
 from ccf_operator.domain.presentation.consequence import Consequence, Harmful, Harmless
 from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.quorum.quorum_loss import majority
@@ -238,8 +239,12 @@ def _of_pin(stakes: Stakes, volume: str | None) -> Consequence:
 def _of_adoption(stakes: Stakes, volume: str | None) -> Consequence:
     found = stakes.status.orphaned_volumes
     wait = "You lose no data while the operator waits for your decision."
+    losses = describe_loss_of_adoption(found, volume) if found is not None else []
     if volume is not None and found is not None and found.to_choose_from:
-        return Harmful(wait, "You lose the transactions that only the services on the other volumes committed.")
+        other_services = "You lose the transactions that only the services on the other volumes committed."
+        return Harmful(wait, join_sentences(other_services, *losses))
+    if losses:
+        return Harmful(wait, join_sentences(*losses, "The operator asks you before it recovers with that loss."))
     if stakes.recovery.trust_machine_disks:
         return Harmful(wait, join_sentences("Adopting starts a recovery.", *_trusted_disks(stakes)))
     return Harmless(f"This command loses no data. {_ASKS_FIRST}")

@@ -11,6 +11,7 @@ from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.restore_status import OrphanedVolumes, SearchResult
 from ccf_operator.domain.adoption.orphaned_volumes import (
     describe_missing,
+    empty_volumes,
     missing_ledgers,
     service_without_volumes,
     step_after_ignoring,
@@ -211,10 +212,12 @@ def _advise_on_volumes(context: ReadOnlyContext, found: OrphanedVolumes) -> Mess
 def _restore_missing_ledgers(context: ReadOnlyContext) -> list[Step]:
     if not (missing := describe_missing(context, missing_ledgers(context).values())):
         return []
-    advice = (
-        "A file backup that is restored without pods leaves the PVCs empty. If you have snapshots of the disks, "
-        "restore those before you decide."
-    )
+    advice = "The disks are older than their PVCs. If you have newer snapshots, restore those before you decide."
+    if empty_volumes(context):
+        advice = (
+            "A file backup that is restored without pods leaves the PVCs empty. If you have snapshots of the disks, "
+            "restore those before you decide."
+        )
     return [Step(join_sentences(*missing, advice))]
 
 

@@ -1,6 +1,5 @@
 """Disks from before a recovery are restored under PVCs from after it."""
 
-import json
 from copy import deepcopy
 from dataclasses import dataclass
 from functools import cache
@@ -12,9 +11,10 @@ from ccf_operator.api.spec import Recovery
 from ccf_operator.contract.volume_annotation import read_annotation, write_annotation
 from ccf_operator.model.labels import VOLUME_ANNOTATION
 from histories.sites.restore_steps import new_cluster, recover_without_archiving, take_over
+from model import kubernetes_model
 from model.ccf_model import Log
 from model.site_history import Site, active_site
-from model.site_objects import ClusterBackup, back_up, with_disks_of
+from model.site_objects import ClusterBackup, back_up, restore, with_disks_of
 from model.steps.site_steps import commit, fence, run
 
 
@@ -161,6 +161,19 @@ def test_later_service_is_recovered_if_one_disk_has_it():
     assert_opens_with(site, ledger)
 
 
+def test_second_adoption_reuses_no_generation_that_a_joiner_wrote_on_an_older_disk():
+    old = recovered(nodes=3)
+    older = min(old.disks.volumes)
+    site = adopt(restored(old, older))
+    site.make_requested_decision()
+    run(run(site), after=50)
+    restore(site, back_up(site), with_status=False)
+    taken = max(site.cluster.claims[older].claimed)
+    run(run(site)).decide(Action.ADOPT, token=site.status.orphaned_volumes.token)
+    site.reconcile()
+    assert site.status.volume(older).next_generation > taken
+
+
 def test_choice_of_an_older_disk_beside_newer_ones_names_the_later_service():
     old = recovered(nodes=3)
     older = min(old.disks.volumes)
@@ -205,16 +218,15 @@ def test_owner_of_the_archive_recovers_the_later_service_from_it(name):
     assert_opens_with(adopt(rolled_back(old)), ledger)
 
 
-def test_ledger_of_another_history_is_not_offered():
+@pytest.mark.parametrize("is_same_history", [True, False])
+def test_earlier_ledger_is_offered_only_if_it_began_with_the_same_service(monkeypatch, is_same_history):
     old = recovered()
-    annotate(old.site, first_service_key=old.earlier)
-    site = restored(old)
-    assert "recovery adopt" in site.status.next_step
-    for scanner in site.cluster.scanners.values():
-        report = json.loads(scanner.found)
-        report["annotation"]["firstServiceKey"] = "f" * 64
-        scanner.found = json.dumps(report)
-    assert "recovery adopt" not in run(site).status.next_step
+    scan = kubernetes_model._scanned_annotation
+    monkeypatch.setattr(
+        kubernetes_model, "_scanned_annotation", lambda claim: scan(claim) | {"firstServiceKey": old.earlier}
+    )
+    annotate(old.site, first_service_key=old.earlier if is_same_history else "f" * 64)
+    assert ("recovery adopt" in restored(old).status.next_step) == is_same_history
 
 
 def test_ledger_of_a_service_that_the_annotation_does_not_follow_is_not_offered():

@@ -27,6 +27,7 @@ from ccf_operator.domain.adoption.older_disks import (
 from ccf_operator.domain.adoption.restored_volume import backup_on, superseded_claim
 from ccf_operator.domain.adoption.volume_scan import (
     describe_scan,
+    generation_above_scan,
     is_scanned,
     lacks_annotated_ledger,
     pods_possibly_running,
@@ -264,7 +265,6 @@ def adoption_of(
     """Return the adoption of these PVCs, with their annotations by name, to recover the service with this key."""
     of_service = {name: known for name, known in annotated.items() if known.service_key == key}
     network_uids = sorted({known.network_uid for known in annotated.values() if known.network_uid is not None})
-    given = {volume.name: volume.next_generation for volume in context.status.volumes}
     newest = max(of_service.values(), key=lambda known: known.configuration.seqno if known.configuration else -1)
     deleted = {known.network_uid for known in of_service.values() if known.network_deleted}
     adopted = _origin_of_ledgers(context, decision, network_uids, claims, of_service)
@@ -274,7 +274,7 @@ def adoption_of(
         newest=newest.model_copy(deep=True),
         first_public_key=annotated_first_key(key, of_service.values()),
         high_water_mark=annotated_high_water_mark(key, of_service.values(), context.now),
-        volumes=[_record(claim, annotated.get(claim.name), given.get(claim.name, 0)) for claim in claims],
+        volumes=[_record(claim, annotated.get(claim.name), _first_unused(context, claim)) for claim in claims],
         adopted=adopted,
         counters=counters_above_all_seen(context),
     )
@@ -543,10 +543,16 @@ def _describe_annotation(annotation: VolumeAnnotation, *, is_final: bool) -> Ite
         yield f"Transaction {annotation.high_water_mark} is known to be committed."
 
 
+def _first_unused(context: ReadOnlyContext, claim: ClaimView) -> int:
+    """Return the next generation by the previous status, or by a scan whose result is not in the annotation."""
+    volume = context.status.volume(claim.name)
+    return max(volume.next_generation if volume is not None else 0, generation_above_scan(context.observation, claim))
+
+
 def _record(claim: ClaimView, annotation: VolumeAnnotation | None, given: int) -> VolumeRecord:
     """Return the status record for an adopted volume.
 
-    `given` is the volume's next generation according to the previous status. The record never reuses a lower one.
+    `given` is the first generation that is not known to be in use. The record never reuses a lower one.
     """
     if annotation is None:
         unknown = "The content of the volume is unknown."

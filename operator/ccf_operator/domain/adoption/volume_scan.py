@@ -176,9 +176,14 @@ def lacks_annotated_ledger(observation: Observation, claim: ClaimView) -> bool:
 
 def scanned_ledger(observation: Observation, claim: ClaimView) -> VolumeAnnotation | None:
     """Return the ledger that a finished scan found, while its pod exists."""
-    pod = _scanner(observation, claim)
-    report = _report(pod) if pod is not None else None
+    report = _finished_scan(observation, claim)
     return report.annotation if report is not None else None
+
+
+def generation_above_scan(observation: Observation, claim: ClaimView) -> int:
+    """Return the first generation above those that a finished scan found, or 0 if there is no such scan."""
+    report = _finished_scan(observation, claim)
+    return max(report.manifests.generations, default=-1) + 1 if report is not None else 0
 
 
 def scan_failure(
@@ -254,6 +259,11 @@ def _describe_empty_scan(scanner: PodView, message: str) -> str:
 
 def _scanner(observation: Observation, claim: ClaimView) -> PodView | None:
     return own_pod(observation, Kind.SCANNER, scanner_name(observation, claim.uid))
+
+
+def _finished_scan(observation: Observation, claim: ClaimView) -> ScanReport | None:
+    pod = _scanner(observation, claim)
+    return _report(pod) if pod is not None else None
 
 
 def _report(scanner: PodView) -> ScanReport | None:

@@ -93,6 +93,8 @@ class Site(History):
                 pod.tick(self.now)
             if pod.task is Task.FOLLOW and (report := pod.report) and report.service and report.tx_id:
                 self.invariants.record_archived(report.service, report.tx_id)
+            elif (report := pod.report) and report.service and report.tx_id and pod.task is not Task.ARCHIVE:
+                self.invariants.record_committed(report.service, report.tx_id)  # Another cluster may have written it.
         self.deleted_pods = [pod for pod in self.deleted_pods if pod.task in self.paused_tasks]
 
     def _unpaused_pods(self) -> list[ArchivePod]:

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import pytest
+
 from ccf_operator.api.placement_status import NodeMove, PlacementStatus
 from ccf_operator.api.spec import Rollout
+from ccf_operator.api.status import Phase
 from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.cluster.rollout import abort_patch, rebalance_patch
 from ccf_operator.cli.commands.status import Observation, document
 from ccf_operator.cli.display.terminal import plain
+from ccf_operator.cli.views.advice import advise
 from ccf_operator.cli.views.screen import screen
 from ccf_operator.domain.steps.scaling import scale_and_replace_nodes
 from ccf_operator.domain.steps.summary import update_conditions
@@ -32,6 +36,14 @@ def test_status_shows_the_zones_and_what_the_network_survives(wording):
     status = document(Observation(network))["status"]
     assert [node["machine"]["zone"] for node in status["nodes"]] == ["a", "a", "b"]
     assert (status["placement"]["survivesHostLoss"], status["placement"]["survivesZoneLoss"]) == (True, False)
+
+
+@pytest.mark.parametrize(("hosts", "advice"), [("a1 a2 b1", "No action is required."), ("a1 a1 b1", "See Placement")])
+def test_status_points_to_the_placement_if_one_host_holds_a_majority(hosts, advice):
+    network = network_of(placed(hosts, "c1"))
+    network.status.phase = Phase.RUNNING
+    [text] = advise(network)
+    assert advice in str(text)
 
 
 def test_each_rebalance_command_is_a_new_request_and_changes_nothing_else():

@@ -10,7 +10,7 @@ from ccf_operator.api.node_status import PodState
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind, Actor
 from ccf_operator.api.service_status import Verdict
-from ccf_operator.api.status import Phase
+from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.cli.cluster.gitops import managing_tool
 from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.display.formatting import sentence
@@ -39,7 +39,7 @@ def advise(network: Network) -> list[Text | Commands]:
         automatic = _AUTOMATIC_STEPS.get(status.phase)
         if status.is_standby:
             automatic = None if status.reason == Reason.FOLLOWING else "If this state lasts, follow the runbook."
-        return _adapted(text or automatic or "No action is required.", network)
+        return _adapted(text or automatic or _nothing_to_do(status), network)
     if required.command is not None and "kubectl " not in text:  # previous operator releases can omit the command
         text += f"\n{required.command}"
     parts: list[Text | Commands] = [
@@ -49,6 +49,12 @@ def advise(network: Network) -> list[Text | Commands]:
         plan = plugin_command("recovery", "plan", network.name)
         parts += [Text("First review your options and the possible data loss:"), Commands(((plan, ""),))]
     return parts + _adapted(text, network)
+
+
+def _nothing_to_do(status: NetworkStatus) -> str:
+    if status.phase is Phase.RUNNING and status.placement.survives_host_loss is False:
+        return "No action is urgent, but the loss of one Kubernetes node can stop the service. See Placement below."
+    return "No action is required."
 
 
 def _adapted(text: str, network: Network) -> list[Text | Commands]:

@@ -6,6 +6,8 @@ to finish without the unresponsive nodes and without any approval.
 
 from __future__ import annotations
 
+from datetime import datetime
+
 from ccf_operator.api.attempt_status import ArchiveClaimState
 from ccf_operator.api.node_status import AbsenceCause, NodeRecord
 from ccf_operator.api.obstacle_status import ObstacleReason
@@ -54,14 +56,21 @@ def with_stuck_quorum(context: ReadOnlyContext, loss: QuorumLoss) -> QuorumLoss:
     return loss
 
 
-def is_wait_over(context: ReadOnlyContext) -> bool:
-    """Return whether the quorum has been stuck for long enough, and no slow answer is still awaited."""
+def end_of_wait(context: ReadOnlyContext) -> datetime | None:
+    """Return when the quorum will have been stuck for long enough, or None if no timer runs."""
     stuck, wait = context.status.quorum.stuck, context.spec.recovery.fence_stuck_quorum_after
     if stuck is None or wait is None:
+        return None
+    return stuck.since + max(wait, ELECTIONS_AWAITED * context.spec.consensus.election_timeout)
+
+
+def is_wait_over(context: ReadOnlyContext) -> bool:
+    """Return whether the quorum has been stuck for long enough, and no slow answer is still awaited."""
+    if (end := end_of_wait(context)) is None:
         return False
     if any(may_still_answer(context.observation, record) for record in context.status.service_nodes()):
         return False
-    return context.now - stuck.since >= max(wait, ELECTIONS_AWAITED * context.spec.consensus.election_timeout)
+    return context.now >= end
 
 
 def fencing_obstacle(context: ReadOnlyContext) -> str | None:

@@ -34,7 +34,7 @@ REPLACE_NAME = "Replace NAME with its name:"
 
 
 def _declare_lost(context: ReadOnlyContext, condition: str) -> Step:
-    return Step(f"{condition}, delete its Node object or taint it. {REPLACE_NAME}", offers.taint(context, "NoExecute"))
+    return Step(f"{condition}, taint it. {REPLACE_NAME}", offers.taint(context, "NoExecute"))
 
 
 def _declare_terminated(context: ReadOnlyContext, condition: str) -> Step:

@@ -5,12 +5,17 @@ from __future__ import annotations
 from ccf_operator.api.decision import Action
 from ccf_operator.api.node_status import AbsenceCause
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.decisions.timed_fencing import fencing_obstacle, joiner_obstacle, recovery_obstacle
+from ccf_operator.domain.decisions.timed_fencing import (
+    end_of_wait,
+    fencing_obstacle,
+    joiner_obstacle,
+    recovery_obstacle,
+)
 from ccf_operator.domain.nodes.durability import is_sync_stuck
 from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.nodes.unresponsive import unresponsive_nodes
 from ccf_operator.domain.presentation.failed_nodes_advice import diagnose
-from ccf_operator.domain.presentation.message import Message, Step, for_decision
+from ccf_operator.domain.presentation.message import Message, Step, clock_time, for_decision
 from ccf_operator.domain.presentation.network_advice import check_node_network
 from ccf_operator.domain.presentation.silent_nodes_advice import advise_on_suspected_loss, silent_nodes, start_recovery
 from ccf_operator.domain.quorum.absence import cause_of_silence
@@ -41,8 +46,9 @@ def _describe_plan(context: ReadOnlyContext) -> list[Step]:
         return [Step(finding), Step(f"A recovery may not finish. {blocker} Resolve that before you start one.")]
     if (obstacle := joiner_obstacle(context) or fencing_obstacle(context)) is not None:
         return [Step(f"{finding} The operator does not start a recovery automatically. {obstacle}")]
-    wait = context.spec.recovery.fence_stuck_quorum_after
-    return [Step(f"{finding} The operator starts a recovery {wait} after the time in status.quorum.stuck.since.")]
+    end = end_of_wait(context)
+    when = f"at {clock_time(end)}" if end is not None else "after spec.recovery.fenceStuckQuorumAfter"
+    return [Step(f"{finding} The operator starts a recovery {when}. Waiting for that loses no data.")]
 
 
 def describe_hangs(context: ReadOnlyContext, observed: ServiceView) -> list[Step]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from ccf_operator.api.attempt_status import DataLoss, LossVerdict
-from ccf_operator.domain.recovery.data_loss.verdict import judge_data_loss
+from ccf_operator.domain.recovery.data_loss.verdict import HISTORY, judge_data_loss
 from histories.mutations.mutation import Mutation, UnitTest
 from model.steps import scenarios
 
@@ -12,6 +12,11 @@ _JUDGE = "domain.recovery.data_loss.verdict.judge_data_loss"
 
 def _forget_earlier_attempts(status, attempt, *, trusts_disks):
     return judge_data_loss(status.model_copy(update={"history": []}), attempt, trusts_disks=trusts_disks)
+
+
+def _assume_complete_history(status, attempt, *, trusts_disks):
+    shorter = status.model_copy(update={"history": status.history[: HISTORY - 1]})
+    return judge_data_loss(shorter, attempt, trusts_disks=trusts_disks)
 
 
 def _accept_trust_as_proof(status, attempt, *, trusts_disks):
@@ -48,6 +53,13 @@ MUTATIONS = (
         _JUDGE,
         _forget_earlier_attempts,
         _verdicts("test_proven_recovery_after_a_discarded_service_reports_a_possible_loss"),
+    ),
+    Mutation(
+        8,
+        "attempts that have left the history count as lossless",
+        _JUDGE,
+        _assume_complete_history,
+        _verdicts("test_loss_is_not_ruled_out_after_its_attempt_has_left_the_history"),
     ),
     Mutation(
         8,

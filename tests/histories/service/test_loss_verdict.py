@@ -6,8 +6,10 @@ import pytest
 
 from ccf_operator.api.attempt_status import AttemptResult, LossCause
 from ccf_operator.api.decision import Action
+from ccf_operator.api.durability import Durability
 from ccf_operator.api.reasons import Reason
 from ccf_operator.domain.recovery.data_loss.verdict import REPORTED_FOR
+from histories.hangs.test_advice_after_lost_hosts import with_durability
 from model.checks.loss_verdicts import MAY_BE_LOST, NONE_LOST, SOME_LOST, shown_verdict
 from model.history import History
 from model.steps.scenarios import (
@@ -167,3 +169,27 @@ def test_only_an_approved_loss_is_still_reported_after_a_week() -> None:
         history.pass_time(REPORTED_FOR.total_seconds())
         history.settle()
     assert (verdict(proven), verdict(approved)) == (None, MAY_BE_LOST)
+
+
+def test_loss_is_not_ruled_out_after_its_attempt_has_left_the_history() -> None:
+    history = after_power_cut(is_observed=True)
+    approve(history)
+    open_unobserved(history)
+    for _ in range(6):  # Each service that may have opened costs two attempts.
+        kill(history)
+        history.settle()
+        for _ in range(3):
+            history.pass_time(3600)
+            history.settle()
+        assert is_awaiting_members(history)
+    assert history.status.history[-1].number > 1
+    assert verdict(recovered(history)) == MAY_BE_LOST
+
+
+def test_power_cut_with_synchronous_writes_reports_no_loss() -> None:
+    history = with_durability(Durability.SYNCHRONOUS)
+    history.write()
+    for machine in history.cluster.machines:
+        history.cluster.power_off(machine)
+    history.heal()
+    assert verdict(recovered(history)) == NONE_LOST

@@ -32,7 +32,7 @@ from ccf_operator.domain.nodes.termination import describe_ccf_failure, may_have
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.recovery.archive_copies import archive_copies
 from ccf_operator.domain.recovery.crashes import find_crash
-from ccf_operator.domain.recovery.data_loss.verdict import judge_data_loss
+from ccf_operator.domain.recovery.data_loss.verdict import HISTORY, judge_data_loss
 from ccf_operator.domain.recovery.next_attempt import new_attempt
 from ccf_operator.domain.recovery.older_volumes import (
     is_continued_by_any_successor,
@@ -47,9 +47,6 @@ from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.steps.candidate_list import add_first_candidates
 from ccf_operator.domain.volumes.dropped import also_kept, kept_after_reuse
 from ccf_operator.model.plurals import counted
-
-HISTORY = 10
-"""The number of past attempts that the status keeps."""
 
 
 def begin_attempt(draft: Draft) -> Attempt:

@@ -14,6 +14,9 @@ from ccf_operator.api.attempt_status import Attempt, AttemptResult, AttemptSumma
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.recovery.standing_approval import unread_archive
 
+HISTORY = 10
+"""The number of past attempts that the status keeps."""
+
 REPORTED_FOR = timedelta(days=7)
 """How long the status of a running service reports a recovery that needed no approval of a loss."""
 
@@ -21,7 +24,7 @@ _NOT_RECORDED = DataLoss(verdict=LossVerdict.POSSIBLE, cause=LossCause.NOT_RECOR
 
 
 def judge_data_loss(status: NetworkStatus, attempt: Attempt, *, trusts_disks: bool) -> DataLoss:
-    """Return whether the service of an attempt that has a winner lacks a committed transaction."""
+    """Return whether an attempt's ledger lacks a committed transaction. Its possible loss must be assessed."""
     failed = list(takewhile(lambda past: past.result is not AttemptResult.SUCCEEDED, status.history))
     inherited = {recorded_data_loss(past).verdict for past in failed if _is_continued(past, attempt)}
     if attempt.is_loss_certain or _has_seen_later_commit(status, attempt):
@@ -32,14 +35,17 @@ def judge_data_loss(status: NetworkStatus, attempt: Attempt, *, trusts_disks: bo
         return DataLoss(verdict=LossVerdict.POSSIBLE, cause=cause)
     if inherited - {LossVerdict.RULED_OUT} or any(map(_may_have_discarded_service, failed)):
         return DataLoss(verdict=LossVerdict.POSSIBLE, cause=LossCause.EARLIER_ATTEMPT)
+    if len(failed) >= HISTORY:  # The first attempts of this recovery may have left the history.
+        return _NOT_RECORDED
     return DataLoss(verdict=LossVerdict.RULED_OUT)
 
 
 def _has_seen_later_commit(status: NetworkStatus, attempt: Attempt) -> bool:
     """The old service can report a commit after the attempt has begun, and even after the choice."""
     mark, winner = status.high_water_mark, attempt.winner
-    assert winner is not None
-    return mark is not None and mark.service == attempt.base_service and mark.tx_id > winner.tx_id
+    if mark is None or winner is None:
+        return False
+    return mark.service == attempt.base_service and mark.tx_id > winner.tx_id
 
 
 def _gaps_in_proof(status: NetworkStatus, attempt: Attempt, trusts_disks: bool) -> Iterator[LossCause]:

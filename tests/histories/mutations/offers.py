@@ -21,4 +21,15 @@ MUTATIONS = (
     _without_warning("an approval", "of_decision", "approve"),
     _without_warning("an approval without the archive", "of_decision", "approve without the archive"),
     _without_warning("resuming under a standing approval", "of_continuing", "resume"),
+    Mutation(
+        28,
+        "the abort of a switchover is offered without a warning",
+        "domain.presentation.consequences.of_decision",
+        lambda *_, **__: LOSES_NOTHING,
+        UnitTest(
+            "histories.test_promises_of_no_loss",
+            "test_abort_of_a_switchover_has_a_warning_if_the_standing_approval_then_loses_commits",
+            {},
+        ),
+    ),
 )

@@ -12,7 +12,7 @@ from datetime import datetime
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from ccf_operator.api.attempt_status import Attempt, AttemptPhase, Start
+from ccf_operator.api.attempt_status import Attempt, AttemptPhase, LossCause, Start
 from ccf_operator.api.decision import Action
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.restore_status import OrphanedVolumes
@@ -49,6 +49,8 @@ _ARCHIVE_REASONS = (
     Reason.HANDING_OVER,
     Reason.SWITCHOVER_BLOCKED,
 )
+
+_KEEP_FENCED = "Keep the original nodes fenced. To lose less, use a later copy if you have one."
 
 Choices = tuple[Choice, ...]
 
@@ -223,8 +225,9 @@ def _approval_plan(network: Network, attempt: Attempt, abort: Choices) -> Recove
         choices = (*_if_possible(network, Action.PIN, *pins), *abort)
         return RecoveryPlan(_as_reported(status), _reasons(status, attempt), tuple(attempt.possible_loss), choices)
     if best is None:
+        repair = _KEEP_FENCED if _recovers_copies(status) else "Bring back a missing volume or Kubernetes node."
         return RecoveryPlan(
-            "None of the available volumes can be recovered. Bring back a missing volume or Kubernetes node.",
+            f"None of the available volumes can be recovered. {repair}",
             _reasons(status, attempt),
             tuple(attempt.possible_loss),
             abort,
@@ -265,11 +268,17 @@ def _mode(network: Network) -> str:
     return str((network.spec.get("recovery") or {}).get("mode", RecoveryMode.AUTOMATIC))
 
 
+def _recovers_copies(status: NetworkStatus) -> bool:
+    return status.copied_from is not None or status.promotion is not None
+
+
 def _without_approval(network: Network) -> str:
     if _mode(network) == RecoveryMode.MANUAL:
         return "In Manual mode, every recovery needs your approval."
     if has_read_every_ledger(network.status):
         return EVERY_LEDGER_READ
+    if _recovers_copies(network.status):
+        return _KEEP_FENCED
     return "Otherwise, it continues automatically when enough missing volumes or Kubernetes nodes return."
 
 
@@ -296,7 +305,7 @@ def _reasons(status: NetworkStatus, attempt: Attempt) -> tuple[str, ...]:
     count = len(attempt.configuration)
     reasons = [*_observations(status, attempt.evidence)]
     need = deciding_minority(count)
-    if status.copied_from is None and status.promotion is None:  # An intact copy can still be old.
+    if not _recovers_copies(status):  # An intact copy can still be old.
         reasons.append(f"No committed transaction is lost if {need} of the {count} nodes' ledgers are intact.")
     if attempt.base_high_water_mark:
         reasons.append(f"The operator saw TxID {attempt.base_high_water_mark} committed before the failure.")
@@ -418,15 +427,22 @@ def render(network: Network, current_plan: RecoveryPlan, now: datetime) -> Rende
     if lines:
         parts.append(titled("Possible data loss", *lines))
     elif attempt is not None and _is_loss_assessed(attempt):
-        relies_on_trust = is_trusted and attempt.lossless_since is None
-        unless = ", unless a disk lost writes (trustMachineDisks)" if relies_on_trust else ""
-        verdict = Text.assemble(("✓ ", "good"), f"No committed transaction is missing{unless}.")
-        parts.append(titled("Possible data loss", verdict))
+        parts.append(titled("Possible data loss", _without_findings(network.status, attempt, is_trusted=is_trusted)))
     if current_plan.why:
         parts.append(titled("Why", *(marked("-", with_flags_in_text(shorten(line))) for line in current_plan.why)))
     if current_plan.choices:
         parts.append(render_choices(current_plan.choices))
     return Group(*(line for part in parts for line in (part, "")))
+
+
+def _without_findings(status: NetworkStatus, attempt: Attempt, *, is_trusted: bool) -> RenderableType:
+    """Render what can still be lost if the attempt's ledgers show no possible loss."""
+    loss = judge_data_loss(status, attempt, trusts_disks=is_trusted)
+    if loss.cause in (LossCause.EARLIER_ATTEMPT, LossCause.ARCHIVE_NOT_READ):
+        return verdict_line(loss)
+    relies_on_trust = is_trusted and attempt.lossless_since is None
+    unless = ", unless a disk lost writes (trustMachineDisks)" if relies_on_trust else ""
+    return Text.assemble(("✓ ", "good"), f"No committed transaction is missing{unless}.")
 
 
 def _is_loss_assessed(attempt: Attempt) -> bool:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from typing import assert_never
 
-from ccf_operator.api.attempt_status import Attempt
+from ccf_operator.api.attempt_status import ArchiveClaimState, Attempt, AttemptPhase
 from ccf_operator.api.decision import Action
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.service_status import Verdict
@@ -26,6 +26,10 @@ from ccf_operator.domain.recovery.standing_approval import unread_archive
 from ccf_operator.domain.sentences import join_sentences
 
 WAIT = "The operator checks again automatically, and you lose no data by waiting."
+_WAIT_IN_MANUAL_MODE = (
+    "To wait without losing data, set spec.recovery.mode to Manual. Otherwise, the operator can stop waiting and "
+    "accept a loss without asking you."
+)
 _WAIT_FOR_HOSTS = "If a host of this cluster is only off or cut off, bring it back and wait for it. That loses no data."
 _FIND_USED_SERVICE = (
     "Find out which of the two services clients have used since the recovery began. You lose no data until you decide."
@@ -33,6 +37,7 @@ _FIND_USED_SERVICE = (
 _LEAVE_NODES = "You lose no data while you leave the nodes alone."
 _COPY_LEDGERS = "The ledgers are safe while their pods run. Copy them out of the pods first."
 _ASKS_FIRST = "The operator asks you before it recovers with a possible loss."
+_ANNOUNCED = "The loss that the failover announced needs no further approval."
 _ONLY_COPY = "A host that is off, but will return with its disk, may hold the only copy of committed transactions."
 _FORK = "two services can commit, and you can never merge their ledgers"
 
@@ -74,7 +79,7 @@ def of_decision(
         case Action.APPROVE:
             return _of_approval(stakes)
         case Action.ABORT:
-            return _of_naming_nodes(stopped_nodes) if stopped_nodes else _of_abort(status)
+            return _of_naming_nodes(stopped_nodes) if stopped_nodes else _of_abort(stakes)
         case Action.PIN:
             return _of_pin(stakes, volume)
         case Action.EXCLUDE:
@@ -159,12 +164,37 @@ def of_exclusion(stakes: Stakes, volumes: Collection[str]) -> Consequence:
                 "A volume that a later release wrote can hold a later service. If you exclude it, you can lose all "
                 "transactions of that service, and that loss needs no approval."
             )
-            return Harmful(WAIT, f"{final} {later}")
+            return Harmful(describe_waiting(stakes), f"{final} {later}")
         case ExclusionRisk.UNASKED:
             unasked = "Because spec.recovery.trustMachineDisks is set, that loss needs no approval."
-            return Harmful(WAIT, f"{final} {loss} {unasked}")
+            return Harmful(describe_waiting(stakes), f"{final} {loss} {unasked}")
         case ExclusionRisk.NEEDS_APPROVAL:
-            return Harmful(WAIT, join_sentences(final, loss, *_who_accepts_loss_after_choice(stakes, "an exclusion")))
+            return Harmful(
+                describe_waiting(stakes),
+                join_sentences(final, loss, *_who_accepts_loss_after_choice(stakes, "an exclusion")),
+            )
+
+
+def describe_waiting(stakes: Stakes) -> str:
+    """Return how to wait for the attempt in progress without losing anything."""
+    return _WAIT_IN_MANUAL_MODE if _may_lose_at_deadline(stakes) else WAIT
+
+
+def _may_lose_at_deadline(stakes: Stakes) -> bool:
+    """Return whether the attempt can give up on a volume or on the archive, and then continue without a decision."""
+    attempt, recovery = stakes.status.attempt, stakes.recovery
+    if attempt is None or recovery.mode is RecoveryMode.MANUAL:
+        return False
+    awaits_volumes = attempt.phase is not AttemptPhase.AWAITING_APPROVAL
+    if awaits_volumes and recovery.trust_machine_disks:
+        return True
+    standing = recovery.standing_approval
+    is_left_to_administrator = attempt.pinned or attempt.excluded or stakes.status.adopted is not None
+    if standing is None or not _standing_terms(stakes) or is_left_to_administrator:
+        return False
+    has_failed_claim = attempt.claim is not None and attempt.claim.state is ArchiveClaimState.FAILED
+    awaits_archive = has_failed_claim and attempt.reason is Reason.APPROVAL_REQUIRED
+    return awaits_archive or (awaits_volumes and standing.out_of_service is not None)
 
 
 def _of_start(stakes: Stakes) -> Consequence:
@@ -187,15 +217,15 @@ def _of_approval(stakes: Stakes) -> Consequence:
     if attempt.reason is Reason.ARCHIVE_UNREACHABLE:
         rival = "the original network still runs, or another site" if status.copied_from else "another site"
         return Harmful(
-            WAIT,
+            describe_waiting(stakes),
             "Approving continues without the archive, and gives up the transactions that only the archive has. If "
             f"{rival} has taken over, {_FORK}.",
         )
     if attempt.reason is Reason.MAY_HAVE_OPENED:
         loss = "Approving discards the service of the earlier attempt. You permanently lose everything it committed."
-        return Harmful(WAIT, loss)
+        return Harmful(describe_waiting(stakes), loss)
     risks = list(_risks_of_choice(stakes, attempt))
-    return Harmful(WAIT, join_sentences(*risks)) if risks else Harmless("No committed transaction is missing.")
+    return Harmful(describe_waiting(stakes), join_sentences(*risks)) if risks else LOSES_NOTHING
 
 
 def _risks_of_choice(stakes: Stakes, attempt: Attempt) -> Iterator[str]:
@@ -211,12 +241,14 @@ def _risks_of_choice(stakes: Stakes, attempt: Attempt) -> Iterator[str]:
         yield f"If the service runs anywhere else, {_FORK}."
 
 
-def _of_abort(status: NetworkStatus) -> Consequence:
-    attempt = status.attempt
+def _of_abort(stakes: Stakes) -> Consequence:
+    status, attempt = stakes.status, stakes.status.attempt
     if attempt is None and status.promotion is not None:
         return Harmless("This command loses no data. Keep the other site fenced until this site is a standby again.")
-    if attempt is None or attempt.to_site is not None:
+    if attempt is None:
         return LOSES_NOTHING
+    if attempt.to_site is not None:  # An ordinary recovery follows without a pause.
+        return of_continuing(stakes)
     if attempt.reason is Reason.TWO_SERVICES:
         loss = "Aborting discards the recovered service. You permanently lose the transactions that only it committed."
         return Harmful(_FIND_USED_SERVICE, loss)
@@ -233,7 +265,7 @@ def _of_naming_nodes(nodes: Sequence[str]) -> Consequence:
 
 def _of_pin(stakes: Stakes, volume: str | None) -> Consequence:
     loss = f"A pin selects volume {volume} even if another has more. You can lose the transactions that it lacks."
-    return Harmful(WAIT, join_sentences(loss, *_who_accepts_loss_after_choice(stakes, "a pin")))
+    return Harmful(describe_waiting(stakes), join_sentences(loss, *_who_accepts_loss_after_choice(stakes, "a pin")))
 
 
 def _of_adoption(stakes: Stakes, volume: str | None) -> Consequence:
@@ -308,7 +340,7 @@ def _who_accepts_loss(stakes: Stakes) -> Iterator[str]:
     yield from _standing_terms(stakes)
     yield from _trusted_disks(stakes)
     if stakes.status.promotion is not None:
-        yield "The loss that the failover announced needs no further approval."
+        yield _ANNOUNCED
     yield "The operator asks you before any other loss." if _may_lose_unasked(stakes) else _ASKS_FIRST
 
 
@@ -339,6 +371,8 @@ def _trusted_disks(stakes: Stakes) -> Iterator[str]:
 
 def _who_accepts_loss_after_choice(stakes: Stakes, choice: str) -> Iterator[str]:
     yield "The operator shows the possible loss and waits for your decision before it continues."
+    if stakes.status.promotion is not None:
+        yield _ANNOUNCED
     if stakes.recovery.trust_machine_disks:
         yield "If it reads another volume, trustMachineDisks can let it continue without your decision."
     if stakes.recovery.standing_approval is not None:

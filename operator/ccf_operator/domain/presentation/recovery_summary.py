@@ -18,7 +18,7 @@ from ccf_operator.domain.nodes.uncreated_pods import unadmitted_nodes
 from ccf_operator.domain.obstacles.tracking import obstacles_of, shorten
 from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.admission_advice import check_admission
-from ccf_operator.domain.presentation.consequences import WAIT
+from ccf_operator.domain.presentation.consequences import describe_waiting
 from ccf_operator.domain.presentation.machine_advice import (
     advise_on_gone_pods,
     advise_on_machines,
@@ -44,6 +44,7 @@ from ccf_operator.domain.presentation.store_advice import repair_archive
 from ccf_operator.domain.quorum.quorum_loss import Deadlock
 from ccf_operator.domain.quorum.survivors import judge_deadlock
 from ccf_operator.domain.recovery.fencing import STOPPING
+from ccf_operator.domain.recovery.stakes import stakes_of
 from ccf_operator.domain.recovery.standing_approval import has_read_every_ledger, unread_archive
 from ccf_operator.domain.recovery.two_services import is_old_service_discarded
 from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapshots
@@ -215,7 +216,7 @@ def _offer_decisions(context: ReadOnlyContext) -> Message:
 
 def _repair_and_wait(context: ReadOnlyContext) -> list[Step]:
     attempt = context.attempt
-    wait = Step(WAIT)
+    wait = Step(describe_waiting(stakes_of(context)))
     names = {name for one in attempt.candidates for name in (one.volume, one.node) if name is not None}
     if obstacles := obstacles_of(context.status.obstacles, names):
         return [step_for(obstacles[0], context.namespace), wait]

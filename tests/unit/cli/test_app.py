@@ -201,7 +201,7 @@ def test_prompt_and_dry_run_show_the_warning_of_the_status(kubectl: Stub, capsys
 
 def test_start_dry_run_uses_the_requested_format(kubectl: Stub, capsys: pytest.CaptureFixture[str], wording) -> None:
     world = phases.running()
-    kubectl.put("ccfnetworks", phases.network_object(world))
+    phases.put_network(kubectl, world)
     assert run(["recovery", "start", "bank", "--dry-run", "-o", "json"]) == Exit.DONE
     created = json.loads(capsys.readouterr().out)
     assert created["spec"] == {"network": "bank", "token": world.status.recovery_token, "action": "Start"}

@@ -149,12 +149,12 @@ CASES = [
     (just_crashed, Certainty.OUTDATED, Difference.POD_TERMINATED),
     (pods_deleted, Certainty.OUTDATED, Difference.POD_MISSING),
     (pods_replaced, Certainty.OUTDATED, Difference.POD_MISSING),
-    (hosts_returned, Certainty.OVERDUE, Difference.POD_READY_AGAIN),
     (opened, Certainty.OUTDATED, Difference.SERVICE_OPEN),
     (never_reconciled, Certainty.OVERDUE, Difference.NEVER_RECONCILED),
     (network_deleted, Certainty.OVERDUE, Difference.NETWORK_DELETED),
     (hosts_off, Certainty.UNCONFIRMED, Difference.POD_NOT_READY),
     (hosts_off_offline, Certainty.UNCONFIRMED, Difference.POD_NOT_READY),
+    (hosts_returned, Certainty.UNCONFIRMED, Difference.POD_READY_AGAIN),
     (nodes_hung, Certainty.UNCONFIRMED, Difference.NODE_UNRESPONSIVE),
     (one_unreachable, Certainty.UNCONFIRMED, Difference.NODE_UNRESPONSIVE),
     (other_service, Certainty.UNCONFIRMED, Difference.OTHER_SERVICE),
@@ -206,15 +206,21 @@ def test_user_without_access_to_the_nodes_gets_the_status_with_a_caution() -> No
 
 
 def test_stored_commands_are_withheld_if_the_status_is_wrong() -> None:
-    observed = hosts_returned()
+    observed = seen(phases.suspected())
+    observed = replace(observed, network=replace(observed.network, pods={}), node_answers={})
+    for record in observed.network.status.nodes:
+        record.note = None
     assert "recovery start" in observed.network.status.next_step
     text = shown(observed, 100, staleness=judge(observed))
     assert "recovery start" not in text
     assert "taint" not in text
 
 
-def test_stored_commands_follow_a_caution_if_the_operator_may_be_right() -> None:
-    observed = partition_healed()
+@pytest.mark.parametrize("situation", [partition_healed, hosts_returned])
+def test_stored_commands_follow_a_caution_if_the_operator_may_be_right(
+    situation: Callable[[], ObservedNetwork],
+) -> None:
+    observed = situation()
     text = shown(observed, 100, staleness=judge(observed))
     caution = text.index("only if the operator works")
     assert text.index("operator-not-working.md") < caution < text.index("recovery start")
@@ -244,6 +250,18 @@ def test_plan_offers_nothing_if_the_pods_contradict_the_status(
     assert "recovery start" not in said
     assert run(["recovery", "plan", "bank", "-o", "json"]) == Exit.DONE
     assert {"stale", "choices"} <= json.loads(capsys.readouterr().out).keys()
+
+
+@pytest.mark.parametrize("flags", [[], ["--dry-run"]])
+def test_decision_leads_with_the_evidence_against_the_status(
+    kubectl: Stub, capsys: pytest.CaptureFixture[str], flags: list[str]
+) -> None:
+    phases.put_network(kubectl, crashed())
+    run(["recovery", "start", "bank", *flags])
+    printed = capsys.readouterr()
+    said = " ".join((printed.err if flags else printed.out).split())
+    assert said.startswith("The state of the cluster contradicts the stored status")
+    assert said.index("may be wrong") < said.index("What you can lose")
 
 
 def test_pods_that_cannot_be_listed_are_not_reported_as_deleted(

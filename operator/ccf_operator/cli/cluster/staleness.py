@@ -44,6 +44,7 @@ class Difference(StrEnum):
 
 _INCONCLUSIVE = frozenset(
     {
+        Difference.POD_READY_AGAIN,
         Difference.POD_NOT_READY,
         Difference.NODE_UNRESPONSIVE,
         Difference.NODE_ALIVE,
@@ -52,7 +53,10 @@ _INCONCLUSIVE = frozenset(
         Difference.QUORUM_SEEN,
     }
 )
-"""These differences can last although the operator works, because it reaches the nodes by another route."""
+"""These differences can last although the operator works.
+
+It reaches the nodes by another route, and a kubelet can report a pod as Ready while its Kubernetes node is not.
+"""
 
 
 class Certainty(StrEnum):

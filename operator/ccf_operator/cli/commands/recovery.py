@@ -32,7 +32,12 @@ from ccf_operator.cli.governance.confirmation import confirm
 from ccf_operator.cli.views import recovery_plan
 from ccf_operator.cli.views.choices import render_consequence, stakes_of
 from ccf_operator.cli.views.history_view import attempt_details, history_list
-from ccf_operator.cli.views.staleness_view import evidence_lines, operator_check, staleness_fields
+from ccf_operator.cli.views.staleness_view import (
+    caution_before_decision,
+    evidence_lines,
+    operator_check,
+    staleness_fields,
+)
 from ccf_operator.domain.backup_text import describe_backups, restored_backups
 from ccf_operator.domain.presentation.consequences import of_decision
 from ccf_operator.inputs.kubectl_yaml import Dumper
@@ -242,11 +247,12 @@ async def _decide(kubectl: Kubectl, name: str, make: Callable[[Network], Decisio
     network = await load(kubectl, name)
     decision = make(network)
     manifest = decisions.manifest(network, decision)
+    out = error_console() if deciding.dry_run else message_console(deciding.output)
+    print_sections(out, *caution_before_decision(network, datetime.now(UTC)))
     if deciding.dry_run:
-        print_consequence(error_console(), network, decision)
+        print_consequence(out, network, decision)
         write(manifest, Format.YAML if deciding.output is Format.TEXT else deciding.output)
         return
-    out = message_console(deciding.output)
     _show(out, network, decision, manifest)
     confirm("Submit this decision?", "You declined, so no decision was submitted.", skip_prompt=deciding.yes)
     answer = await submit(out, kubectl.within(network.namespace), manifest)

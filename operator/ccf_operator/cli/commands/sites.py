@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import UTC, datetime
 from typing import Annotated
 
 import typer
@@ -22,6 +23,7 @@ from ccf_operator.cli.display.output import marked, message_console, print_secti
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.confirmation import confirm
 from ccf_operator.cli.views.screen import archive_sections
+from ccf_operator.cli.views.staleness_view import caution_before_decision
 from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.digests import digest
 
@@ -91,6 +93,7 @@ async def _move(
     keeps_serving = network.status.is_unclaimed and network.status.service.opened_at is not None
     outage = "The service is unavailable until the members open it. Clients then need its new certificate."
     effects = [*effects, "This network keeps its ledger and its nodes." if keeps_serving else outage]
+    print_sections(out, *caution_before_decision(network, datetime.now(UTC)))
     print_sections(out, *archive_sections(network), titled("What happens", *(marked("-", one) for one in effects)))
     print_consequence(out, network, decision)
     if deciding.dry_run:  # GitOps tools need a name

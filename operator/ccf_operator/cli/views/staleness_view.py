@@ -5,12 +5,12 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Any, assert_never
 
-from rich.console import RenderableType
+from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.cluster.operator_pods import SELECTOR
-from ccf_operator.cli.cluster.staleness import Certainty, Difference, Finding, Staleness
+from ccf_operator.cli.cluster.staleness import Certainty, Difference, Finding, Staleness, judge_staleness
 from ccf_operator.cli.display.formatting import since
 from ccf_operator.cli.display.output import Commands, marked, titled
 from ccf_operator.cli.display.status_text import paragraphs
@@ -42,6 +42,14 @@ def evidence_lines(network: Network, staleness: Staleness, now: datetime) -> lis
     if hidden := staleness.findings[_SHOWN:]:
         lines.append(marked("  -", f"Not shown: {counted(len(hidden), 'more difference')}."))
     return [*lines, Text(f"{_CONCLUSIONS[staleness.certainty]} {_AT_STAKE}")]
+
+
+def caution_before_decision(network: Network, now: datetime) -> list[RenderableType]:
+    """Render the section that precedes a decision's prompt, or nothing if the pods agree with the stored status."""
+    if (staleness := judge_staleness(network, {}, now)) is None:
+        return []
+    caution = f"{WARNING} The text below comes from the stored status, and may be wrong."
+    return [Group(*evidence_lines(network, staleness, now), *paragraphs(caution))]
 
 
 def operator_check(staleness: Staleness) -> RenderableType:

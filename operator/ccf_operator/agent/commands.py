@@ -104,8 +104,10 @@ def _warn_of_ignored_certificate(state: State, file: Path | None) -> None:
     if not state.has_known(key):
         log.warning(
             "The agent ignores --service-cert, which names a service that it has never known. Only the first start "
-            "uses this option. If the first certificate was wrong, compare the new key with the other members, and "
-            "run: ccf-member-agent trust --state-dir DIR CERT",
+            "uses this option. If the agent refuses a recovery, follow docs/runbooks/agent-refused.md instead of this "
+            "advice. Warning: The trust command permanently discards the agent's record of its service. Only if the "
+            "first certificate was wrong, and you have compared the new key with the other members, run: "
+            "ccf-member-agent trust --state-dir DIR CERT",
             ignored=key,
             service=state.witnessed.identity.key,
         )

@@ -229,7 +229,9 @@ def test_restart_warns_only_about_an_unknown_or_invalid_service_certificate(agen
         before = directory.load_existing()
         assert execute(changed_arguments(agent, "--service-cert", f"--service-cert={file}")) == 0
         assert directory.load_existing() == before
-        lines = map(json.loads, capsys.readouterr().err.splitlines())
+        lines = list(map(json.loads, capsys.readouterr().err.splitlines()))
+        for advice in (str(line) for line in lines if "ccf-member-agent trust" in str(line)):
+            assert all(words in advice for words in ("other members", "refuses a recovery", "permanently discards"))
         return [line.get("ignored") for line in lines if line["level"] == "warning"]
 
     assert ignored("other.pem") == [key_fingerprint(OTHER.certificate_pem)]

@@ -87,7 +87,7 @@ def test_proven_recovery_reports_no_loss_to_the_members_and_after_the_opening(tr
 def test_approved_recovery_reports_a_possible_loss_without_the_arithmetic() -> None:
     history = recovered(after_power_cut(is_observed=False))
     assert verdict(history) == MAY_BE_LOST
-    assert "recovery history" in history.status.message
+    assert "find-out-what-was-lost.md" in history.status.message
     assert "complete ledger" not in history.status.message
     assert "complete ledger" in history.status.service.approved_loss
 

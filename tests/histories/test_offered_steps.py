@@ -101,7 +101,7 @@ def test_adopting_old_disks_is_offered_without_a_warning_and_loses_nothing():
     ("standing", "outcome"),
     [
         (None, "asks you before it recovers"),
-        (ALL_VERIFIED, "standing approval applies only if every disk can be read"),
+        (ALL_VERIFIED, "standing approval accepts only the loss of writes that reached no disk"),
         (OUT_OF_SERVICE, "without asking you, and can lose up to 30m"),
     ],
 )

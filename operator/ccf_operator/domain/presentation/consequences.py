@@ -357,10 +357,7 @@ def _standing_terms(stakes: Stakes) -> list[str]:
     if standing.all_volumes_verified and terms:
         terms.append("If every disk can be read, it accepts the loss of writes that reached no disk.")
     elif standing.all_volumes_verified:
-        terms.append(
-            "This network's standing approval applies only if every disk can be read, and then accepts the loss of "
-            "writes that reached no disk."
-        )
+        terms.append("This network's standing approval accepts only the loss of writes that reached no disk.")
     return terms
 
 

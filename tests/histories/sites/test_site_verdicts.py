@@ -4,9 +4,12 @@ import pytest
 
 from ccf_operator.api.attempt_status import LossCause
 from ccf_operator.api.decision import Action
+from ccf_operator.api.reasons import Reason
 from ccf_operator.api.spec import Recovery
 from ccf_operator.contract.archive import Task
 from model.checks.loss_verdicts import MAY_BE_LOST, NONE_LOST, shown_verdict
+from model.site_history import active_site
+from model.steps.scenarios import reconcile_until
 from model.steps.site_steps import (
     adopt_as_another_network,
     assert_recovers,
@@ -40,6 +43,18 @@ def test_switchover_reports_no_loss_unless_the_disks_are_trusted(trusts_disks, e
     run(run(east))
     assert_recovers(west, ledger)
     assert verdict(west) == expected
+
+
+def test_switchover_does_not_rely_on_trusted_disks_after_a_power_cut():
+    east = active_site("east")
+    change(east, recovery=Recovery(trust_machine_disks=True))
+    run(east, after=20).switch_over_unchecked("west")
+    reconcile_until(east, lambda: east.status.start is not None)
+    for host in east.cluster.machines:
+        east.cluster.power_off(host)
+    for host in east.cluster.machines:
+        east.cluster.power_on(host)
+    assert run(run(east), after=20).status.reason == Reason.SWITCHOVER_BLOCKED
 
 
 def test_adoption_of_complete_own_volumes_reports_no_loss_and_marks_no_volume():

@@ -67,6 +67,23 @@ MUTATIONS = (
         ),
     ),
     Mutation(
+        9,
+        "the annotation of a skipped service stays final while a joiner writes to its volume",
+        "domain.adoption.volume_annotations._during_attempt",
+        lambda _context, _volume, known: known,
+        _older_disks("test_second_adoption_reuses_no_generation_that_a_joiner_wrote_on_a_newer_disk"),
+    ),
+    Mutation(
+        42,
+        "a copy of a deleted network's PVC counts as the original",
+        "domain.adoption.volume_scan.is_left_by_deletion",
+        lambda _claim: True,
+        UnitTest(
+            "histories.sites.test_copies_of_deleted_network",
+            "test_approval_of_a_copy_without_an_archive_warns_of_a_fork",
+        ),
+    ),
+    Mutation(
         34,
         "a takeover overlooks the archive's service on disks that are older than their PVCs",
         "domain.archive.takeover._older_disks_to_rank",

@@ -182,6 +182,26 @@ def test_choice_of_an_older_disk_beside_newer_ones_names_the_later_service():
     assert_opens_with(site, old.ledger)
 
 
+def test_second_adoption_reuses_no_generation_that_a_joiner_wrote_on_a_newer_disk():
+    old = recovered(nodes=3)
+    older, newer = min(old.disks.volumes), max(old.disks.volumes)
+    site = adopt(restored(old, older), volume=older)
+    site.make_requested_decision()
+    run(run(site), after=50).lose_status()
+    for _ in range(3):
+        run(site, after=50).delete_pods_as_advised()
+    taken = max(site.cluster.claims[newer].claimed)
+    site.decide(Action.ADOPT, token=site.status.orphaned_volumes.token, volume=newer)
+    site.reconcile()
+    assert site.status.volume(newer).next_generation > taken
+
+
+def test_approval_of_older_disks_of_a_deleted_network_warns_that_the_original_can_open():
+    old = recovered()
+    old.site.delete_and_apply()
+    assert "the original network can still open" in " ".join(adopt(restored(old)).status.attempt.possible_loss)
+
+
 def test_token_from_before_the_disk_was_exchanged_is_refused():
     old = recovered()
     site = restored(old)

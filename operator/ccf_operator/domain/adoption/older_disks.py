@@ -31,7 +31,6 @@ def earlier_ledger(observation: Observation, claim: ClaimView) -> VolumeAnnotati
     from_annotation = {
         # The network that wrote the annotation owns the restored objects, and is the one that may still run.
         "network_uid": known.network_uid or found.network_uid,
-        "network_deleted": known.network_deleted,
         "copied_from": known.copied_from,
         # No generation that either source knows of may be assigned again.
         "next_generation": max(known.lineage[-1] + 1, known.next_generation or 0, found.next_generation or 0),

@@ -28,6 +28,7 @@ from ccf_operator.domain.adoption.restored_volume import backup_on, superseded_c
 from ccf_operator.domain.adoption.volume_scan import (
     describe_scan,
     generation_above_scan,
+    is_left_by_deletion,
     is_scanned,
     lacks_annotated_ledger,
     pods_possibly_running,
@@ -253,7 +254,7 @@ def describe_missing(context: ReadOnlyContext, missing: Collection[VolumeAnnotat
 
 
 def _original_of(context: ReadOnlyContext, adoption: AdoptVolumes) -> str | None:
-    """Return the UID of the network that wrote the adopted ledger, unless it is this one or was deleted."""
+    """Return the UID of the network that wrote the adopted ledger, unless it is this one or left these PVCs."""
     ledger = adoption.newest
     is_own = ledger.network_uid in (context.uid, *adoption.inherited_from)
     return ledger.copied_from or (None if is_own else ledger.network_uid)
@@ -266,7 +267,7 @@ def adoption_of(
     of_service = {name: known for name, known in annotated.items() if known.service_key == key}
     network_uids = sorted({known.network_uid for known in annotated.values() if known.network_uid is not None})
     newest = max(of_service.values(), key=lambda known: known.configuration.seqno if known.configuration else -1)
-    deleted = {known.network_uid for known in of_service.values() if known.network_deleted}
+    deleted = {of_service[it.name].network_uid for it in claims if it.name in of_service and is_left_by_deletion(it)}
     adopted = _origin_of_ledgers(context, decision, network_uids, claims, of_service)
     adopted.skipped_services = skipped_services(claims, of_service) or None
     return AdoptVolumes(

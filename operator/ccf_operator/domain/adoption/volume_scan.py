@@ -132,7 +132,9 @@ def _final_annotation(claim: ClaimView, scanner: PodView) -> VolumeAnnotation | 
     confirmed = _confirmed_annotation(annotation_on(claim), report.annotation)
     if confirmed is None:
         return None
-    return confirmed.model_copy(update={"final": True, "claim_uid": claim.uid})
+    # The new `claim_uid` hides that the PVC is a copy, so a copy must not keep `network_deleted`.
+    network_deleted = confirmed.network_deleted if is_left_by_deletion(claim) else None
+    return confirmed.model_copy(update={"final": True, "claim_uid": claim.uid, "network_deleted": network_deleted})
 
 
 def _confirmed_annotation(known: VolumeAnnotation | None, found: VolumeAnnotation) -> VolumeAnnotation | None:
@@ -164,6 +166,15 @@ def is_scanned(claim: ClaimView) -> bool:
     """Return whether the PVC has a final annotation that was not copied from another PVC."""
     known = annotation_on(claim)
     return known is not None and known.final and not known.is_copied_to(claim.uid)
+
+
+def is_left_by_deletion(claim: ClaimView) -> bool:
+    """Return whether a deleted CCFNetwork left this very PVC behind.
+
+    A copy of such a PVC does not count, because another network can still adopt the original (rule 42).
+    """
+    known = annotation_on(claim)
+    return known is not None and bool(known.network_deleted) and not known.is_copied_to(claim.uid)
 
 
 def lacks_annotated_ledger(observation: Observation, claim: ClaimView) -> bool:

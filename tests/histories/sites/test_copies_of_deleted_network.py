@@ -1,0 +1,67 @@
+"""The PVCs of a deleted CCFNetwork are copied to another cluster, while the originals can still be adopted."""
+
+import pytest
+
+from ccf_operator.api.decision import Action, DecisionState
+from histories.service.events import event_sequence
+from histories.sites.restore_steps import asks_for_failover, decide, head_of, new_cluster, original, take_over
+from histories.sites.site_excuses import COPY_WARNING
+from histories.sites.site_search import Script, play
+from model.site_objects import back_up, without_files
+from model.steps.site_steps import commit, run
+
+with_and_without_site = pytest.mark.parametrize("name", ["east", None])
+
+
+def recreated(name):
+    """Return a network that was deleted and created again, a backup of its orphaned volumes, and their ledger."""
+    site, _, ledger = original(name)
+    site.delete_and_apply()
+    return site, back_up(site), ledger
+
+
+def test_approval_of_a_copy_without_an_archive_warns_of_a_fork():
+    old, backup, _ = recreated(None)
+    new = new_cluster(old, backup)
+    new.archive = None
+    assert decide(new, "VolumesFound").status.reason == "ApprovalRequired"
+    assert COPY_WARNING in " ".join(new.status.attempt.possible_loss)
+
+
+@with_and_without_site
+def test_copy_takes_the_archive_over_only_after_a_failover(name):
+    old, backup, ledger = recreated(name)
+    owner = head_of(old).ownership.owner
+    new = decide(new_cluster(old, backup), "VolumesFound")
+    assert head_of(new).ownership.owner == owner
+    assert asks_for_failover(new)
+
+    take_over(new).run_to_completion(decides=True)
+    assert commit(new)[: len(ledger)] == ledger
+    assert run(decide(old, "VolumesFound"), after=100).status.reason == "Superseded"
+
+
+def test_copy_whose_scan_finds_nothing_does_not_inherit_the_archive():
+    old, backup, _ = recreated("east")
+    new = run(run(new_cluster(old, without_files(backup))))
+    new.decide(Action.ADOPT, token=new.status.orphaned_volumes.token)
+    assert run(run(new), after=50).status.decisions[0].state is DecisionState.APPLIED
+    assert head_of(new).ownership.owner.uid in old.deleted_uids
+
+
+@with_and_without_site
+def test_own_volumes_inherit_the_archive_without_a_failover_or_a_warning(name):
+    site, _, ledger = recreated(name)
+    assert decide(site, "VolumesFound").status.copied_from is None
+    site.run_to_completion(decides=True)
+    assert commit(site)[: len(ledger)] == ledger
+    assert head_of(site).ownership.owner.uid == site.cluster.network_uid
+    assert COPY_WARNING not in (site.status.service.approved_loss or "")
+
+
+def test_copy_and_original_that_both_waive_their_claims_fork_only_after_a_warning():
+    events = event_sequence(
+        ("recreate network", 4, 3), ("mix backups", 10, 0), ("new prefix", 8, 7), ("runbook", 13, 2)
+    )
+    _, error = play(Script("east has a spare volume", events, layout="named"))
+    assert error is None

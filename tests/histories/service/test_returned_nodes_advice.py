@@ -4,10 +4,12 @@ from ccf_operator.api.reasons import Reason
 from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.views.recovery_plan import plan
 from ccf_operator.domain.nodes.signs_of_life import describe_signs_of_life
-from model.signs_of_life import seen_alive
+from model.signs_of_life import seen_alive, stop_and_name_as_advised
+from model.site_history import Site, active_site
 from model.steps.returned_majority import seen_running
 from model.steps.running_service import backups, run_for
 from model.steps.scenarios import is_awaiting_members, kill, opened, reconcile_until
+from model.steps.site_steps import commit, run
 
 
 def plan_of(history):
@@ -31,6 +33,22 @@ def with_one_node_seen_running():
     history.cluster.power_off(host)
     run_for(history, 20)
     return history
+
+
+def let_candidate_outlive_taint(history):
+    """Taint the host of the last candidate as soon as all candidates run. Return its node, which still responds."""
+
+    def candidates():
+        return [one.node for one in history.status.attempt.candidates] if history.status.attempt is not None else []
+
+    reconcile_until(history, lambda: candidates() and set(candidates()) <= history.ccf.processes.keys())
+    node = candidates()[-1]
+    host = history.cluster.pods[history.status.node(node).pod_name].machine
+    history.cluster.disconnect_host(host)
+    history.cluster.declare_host_lost(host, deleted=False, lingers=True)
+    history.cluster.reconnect_nodes(host)
+    run_for(history, 60)
+    return node
 
 
 def assert_recovers_without_advice_to_abort(history):
@@ -100,3 +118,26 @@ def test_approval_that_lacks_the_ledger_of_a_node_advises_to_stop_and_name_it():
     assert history.status.reason == Reason.APPROVAL_REQUIRED
     assert "--stopped-node" in history.status.next_step
     assert "--stopped-node" in str(plan_of(history).choices)
+
+
+def test_plan_offers_to_confirm_a_losing_candidate_that_outlived_a_taint():
+    history = opened()
+    kill(history)
+    loser = let_candidate_outlive_taint(history)
+    assert history.status.reason == Reason.LOSERS_REMAIN
+    assert f"--stopped-node {loser}" in history.status.next_step
+    assert f"--stopped-node {loser}" in str(plan_of(history).choices)
+
+
+def test_handover_that_waits_for_a_candidate_that_outlived_a_taint_offers_to_confirm_it():
+    east = active_site("east", 3)
+    run(Site(east.bucket, "west", 1, standby=True))
+    commit(east)
+    east.switch_over("west")
+    candidate = let_candidate_outlive_taint(east)
+    assert east.status.reason == Reason.HANDING_OVER
+    assert f"--stopped-node {candidate}" in east.status.next_step
+    assert f"--stopped-node {candidate}" in str(plan_of(east).choices)
+
+    stop_and_name_as_advised(east)
+    assert run(east, after=60).status.reason == Reason.HANDED_OVER

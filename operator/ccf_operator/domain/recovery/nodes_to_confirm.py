@@ -13,6 +13,7 @@ from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.nodes.signs_of_life import nodes_seen_alive
 from ccf_operator.domain.quorum.quorum_loss import majority
+from ccf_operator.domain.recovery.recovered_network import losers
 
 
 def nodes_to_confirm(status: NetworkStatus) -> list[NodeRecord]:
@@ -20,13 +21,14 @@ def nodes_to_confirm(status: NetworkStatus) -> list[NodeRecord]:
     alive, attempt = nodes_seen_alive(status), status.attempt
     if status.outdated is not None:  # Each of them prevents an adoption.
         return alive
-    if attempt is None:  # There is nothing to abort, and each voter can prevent the proof of a quorum loss.
+    if attempt is None or attempt.to_site is not None:
+        # The decision aborts nothing. Each of these nodes can prevent the proof of a quorum loss, or a handover.
         return [record for record in alive if not status.is_removed(record)]
     return [
         record
         for record in alive
         if _prevents_proof_of_loss(status, attempt, record)
-        or _is_awaited_loser(attempt, record)
+        or _is_awaited_loser(status, attempt, record)
         or _holds_needed_volume(attempt, record)
     ]
 
@@ -43,9 +45,8 @@ def _prevents_proof_of_loss(status: NetworkStatus, attempt: Attempt, record: Nod
     return status.quorum.verdict is not Verdict.LOST or running >= majority(len(attempt.configuration))
 
 
-def _is_awaited_loser(attempt: Attempt, record: NodeRecord) -> bool:
-    is_winner = attempt.winner is not None and attempt.winner.node == record.name
-    return attempt.reason is Reason.LOSERS_REMAIN and record.attempt is not None and not is_winner
+def _is_awaited_loser(status: NetworkStatus, attempt: Attempt, record: NodeRecord) -> bool:
+    return attempt.winner is not None and record in losers(status, attempt, attempt.winner)
 
 
 def _holds_needed_volume(attempt: Attempt, record: NodeRecord) -> bool:

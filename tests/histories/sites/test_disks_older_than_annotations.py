@@ -124,6 +124,11 @@ def test_network_that_wrote_the_annotations_recovers_its_own_older_disks(recover
     assert_opens_with(site, old.ledger)
 
 
+def test_approval_also_covers_a_service_between_the_disks_and_the_annotations():
+    loss = " ".join(adopt(restored(recovered(recoveries=2))).status.attempt.possible_loss)
+    assert "anything else that was committed after the disks were copied" in loss
+
+
 def test_standing_approval_does_not_cover_the_loss():
     old = recovered(nodes=3)
     site = restored(old)

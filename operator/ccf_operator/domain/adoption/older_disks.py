@@ -60,7 +60,7 @@ def describe_skipped(earlier: str, skipped: Iterable[str]) -> list[str]:
     """Return a warning for each service that the recovery of the `earlier` one loses."""
     return [
         f"If you recover service {earlier[:8]} from the older disks, you lose everything that service {later[:8]} "
-        f"committed, and anything that service {earlier[:8]} committed after the disks were copied. If service "
+        f"committed, and anything else that was committed after the disks were copied. If service "
         f"{later[:8]} still runs anywhere, the recovery forks the ledger."
         for later in skipped
     ]

@@ -375,8 +375,11 @@ def test_older_bucket_of_the_same_active_site_permits_no_failover():
         assert_stays_down(east, "NotFollowing")
 
 
-@pytest.mark.parametrize(("standby", "reason"), [(False, "ApprovalRequired"), (True, "ArchiveUnreachable")])
-def test_recreated_pvcs_and_an_emptied_location_warn_of_a_fork(standby, reason):
+@pytest.mark.parametrize(
+    ("standby", "reason", "warning"),
+    [(False, "ApprovalRequired", "fork"), (True, "ArchiveUnreachable", "two services can commit")],
+)
+def test_recreated_pvcs_and_an_emptied_location_warn_of_a_fork(standby, reason, warning):
     east, _ = replaced(standby=standby)
     east.bucket.objects.clear()
     east.delete_and_apply()
@@ -384,7 +387,7 @@ def test_recreated_pvcs_and_an_emptied_location_warn_of_a_fork(standby, reason):
         volume.annotations = {}
     run(east).make_requested_decision()
     assert_stays_down(east, reason)
-    assert "fork" in east.status.message + east.status.next_step
+    assert warning in east.status.message + east.status.next_step
 
 
 def test_restored_backup_is_still_chosen_after_an_expired_failover():

@@ -3808,6 +3808,8 @@ spec:
                   certificate:
                     type: string
                   publicKey:
+                    description: 'Key fingerprint of the service: the SHA-256 digest of its public key (DER), in hexadecimal.
+                      Other status fields identify a service by this value.'
                     type: string
                   firstPublicKey:
                     type: string

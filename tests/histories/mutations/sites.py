@@ -86,7 +86,7 @@ MUTATIONS = (
     Mutation(
         34,
         "a takeover overlooks the archive's service on disks that are older than their PVCs",
-        "domain.archive.takeover._older_disks_to_rank",
+        "domain.archive.takeover.older_disks_to_rank",
         lambda _context, _promotion, _claims: {},
         _older_disks("test_failover_recovers_older_disks_that_reach_further_than_the_archive", name=None),
     ),

@@ -268,15 +268,13 @@ def adoption_of(
     network_uids = sorted({known.network_uid for known in annotated.values() if known.network_uid is not None})
     newest = max(of_service.values(), key=lambda known: known.configuration.seqno if known.configuration else -1)
     deleted = {of_service[it.name].network_uid for it in claims if it.name in of_service and is_left_by_deletion(it)}
-    adopted = _origin_of_ledgers(context, decision, network_uids, claims, of_service)
-    adopted.skipped_services = skipped_services(claims, of_service) or None
     return AdoptVolumes(
         inherited_from=[uid for uid in network_uids if uid in deleted],
         newest=newest.model_copy(deep=True),
         first_public_key=annotated_first_key(key, of_service.values()),
         high_water_mark=annotated_high_water_mark(key, of_service.values(), context.now),
         volumes=[_record(claim, annotated.get(claim.name), _first_unused(context, claim)) for claim in claims],
-        adopted=adopted,
+        adopted=_origin_of_ledgers(context, decision, network_uids, claims, of_service),
         counters=counters_above_all_seen(context),
     )
 
@@ -302,6 +300,7 @@ def _origin_of_ledgers(
         restore_digest=restore_digest(context.spec) if backups else None,
         disks_kept=sorted(node for node, known in by_node.items() if _has_all_writes(context, known)),
         write_risks=write_risks or None,
+        skipped_services=skipped_services(claims, of_service) or None,
     )
 
 

@@ -53,14 +53,14 @@ def local_volumes(context: ReadOnlyContext, promotion: Promotion) -> dict[str, V
     if promotion.claimed_at is None:
         return {}
     claims = [claim for claim in orphaned_claims(context) if not claim.deleting]
-    ledgers = annotations_of(claims) | _older_disks_to_rank(context, promotion, claims)
+    ledgers = annotations_of(claims) | older_disks_to_rank(context, promotion, claims)
     chosen = _ledger_of_service_to_recover(context, promotion, ledgers)
     if chosen is None:
         return {}
     return {volume: ledger for volume, ledger in ledgers.items() if ledger.service_key == chosen.service_key}
 
 
-def _older_disks_to_rank(
+def older_disks_to_rank(
     context: ReadOnlyContext, promotion: Promotion, claims: list[ClaimView]
 ) -> dict[str, VolumeAnnotation]:
     """Return the ledgers on disks that are older than their annotations, unless the archive has the annotated one."""

@@ -180,9 +180,9 @@ def update_secret(context: ReadOnlyContext, secret: str, source: str) -> Offer:
     """Set keys of a Secret. `source` is the argument of `kubectl create secret generic` that reads them."""
     kubectl = commands_for(context).kubectl
     create = kubectl("create", "secret", "generic", secret, source, "--dry-run=client", "-o", "yaml")
-    # Unlike a client-side apply, this does not copy the values to an annotation.
-    apply = kubectl("apply", "--server-side", "--force-conflicts", "-f", "-")
-    return Offer(f"{create} | {apply}", Harmless("This command loses no data. The operator retries automatically."))
+    # `kubectl apply` would remove the other keys that it has applied before, such as a CA certificate.
+    patch = kubectl("patch", "secret", secret, "--type", "merge", "--patch-file", "/dev/stdin")
+    return Offer(f"{create} | {patch}", Harmless("This command loses no data. The operator retries automatically."))
 
 
 # The spec

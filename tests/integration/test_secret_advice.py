@@ -1,0 +1,28 @@
+"""Runs the command that the status offers for a refused login against a real API server."""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import json
+
+import pytest
+
+from ccf_operator.domain.presentation import offers
+from integration.world.world import World
+from support.docs.terminal import Terminal
+from support.domain.given import context, status
+
+
+@pytest.mark.parametrize("how", ["create", "apply", "apply --server-side"])
+async def test_updating_the_credentials_keeps_the_other_keys(world: World, terminal: Terminal, how: str) -> None:
+    def update() -> dict[str, str]:
+        old = "--from-literal=AWS_ACCESS_KEY_ID=old --from-literal=ca.crt=authority"
+        terminal.run(f"kubectl create secret generic keys {old} --dry-run=client -o yaml | kubectl {how} -f -")
+        terminal.run("echo AWS_ACCESS_KEY_ID=new > FILE")
+        network = context(status(), namespace=world.namespace)
+        terminal.run(offers.update_secret(network, "keys", "--from-env-file=FILE").command)
+        stored = json.loads(terminal.run("kubectl get secret keys -o jsonpath='{.data}'"))
+        return {key: base64.b64decode(value).decode() for key, value in stored.items()}
+
+    assert await asyncio.to_thread(update) == {"AWS_ACCESS_KEY_ID": "new", "ca.crt": "authority"}

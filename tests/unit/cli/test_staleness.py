@@ -261,7 +261,7 @@ def test_decision_leads_with_the_evidence_against_the_status(
     printed = capsys.readouterr()
     said = " ".join((printed.err if flags else printed.out).split())
     assert said.startswith("The state of the cluster contradicts the stored status")
-    assert said.index("may be wrong") < said.index("What you can lose")
+    assert said.index("may be wrong") < said.index("Before you decide")
 
 
 def test_pods_that_cannot_be_listed_are_not_reported_as_deleted(

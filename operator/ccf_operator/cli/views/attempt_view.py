@@ -49,8 +49,11 @@ def attempt_section(network: Network, attempt: Attempt, now: datetime) -> Render
     parts += archive_notes(status, attempt)
     parts.append(timeline_line(attempt.timeline))
     if attempt.base_high_water_mark:
-        parts.append(Text.assemble(("Last commit seen before the failure  ", "dim"), str(attempt.base_high_water_mark)))
-    parts += [marked("Possible data loss:", shorten(line), "bad") for line in attempt.possible_loss]
+        parts.append(
+            Text.assemble(("Last commit that this operator knows  ", "dim"), str(attempt.base_high_water_mark))
+        )
+    unsaid = [line for line in attempt.possible_loss if line not in status.message]
+    parts += [marked("Possible data loss:", shorten(line), "bad") for line in unsaid]
     parts += [marked("Fork:", shorten(line), "bad") for line in attempt.forks]
     return titled(f"Recovery attempt {attempt.number}", *parts)
 

@@ -78,4 +78,4 @@ def _with_consequences(choices: Sequence[Choice]) -> Iterator[RenderableType]:
 def render_consequence(consequence: Consequence) -> RenderableType:
     """Render what a decision can lose, for its prompt and for `--dry-run`."""
     lines = [*safe_steps([consequence]), str(consequence)]
-    return titled("What you can lose", *paragraphs("\n".join(lines)))
+    return titled("Before you decide", *paragraphs("\n".join(lines)))

@@ -308,7 +308,7 @@ def _reasons(status: NetworkStatus, attempt: Attempt) -> tuple[str, ...]:
     if not _recovers_copies(status):  # An intact copy can still be old.
         reasons.append(f"No committed transaction is lost if {need} of the {count} nodes' ledgers are intact.")
     if attempt.base_high_water_mark:
-        reasons.append(f"The operator saw TxID {attempt.base_high_water_mark} committed before the failure.")
+        reasons.append(f"TxID {attempt.base_high_water_mark} is known to have been committed before the failure.")
     if attempt.pinned:
         reasons.append(f"An administrator pinned volume {attempt.pinned}.")
     if attempt.excluded:

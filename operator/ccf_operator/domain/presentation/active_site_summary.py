@@ -50,7 +50,7 @@ def awaiting_archive(context: ReadOnlyContext) -> Message:
         text = f"Only if you accept that loss, and have checked that {fenced}no other site was promoted, run:"
         repair = repair_archive(context, claim.failure if claim is not None else None)
         advice = for_decision(Action.APPROVE, repair, decision_step(context, text, Action.APPROVE, attempt.token))
-        message = Message(f"{subject} cannot claim the archive, so another site may have taken over.")
+        message = Message(f"{subject} cannot claim the archive, so it cannot check that no other site has taken over.")
         return message.with_details(attempt.message).with_advice(advice)
     if attempt.reason is Reason.FETCHING_ARCHIVE and claim is not None:
         message = Message(f"{subject} is copying the archive to volume {claim.volume}.")

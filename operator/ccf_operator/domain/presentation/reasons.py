@@ -566,7 +566,7 @@ MEANINGS: tuple[Meaning, ...] = (
         Reason.ARCHIVE_UNREACHABLE,
         (Phase.BLOCKED,),
         Health.PERSON,
-        "The recovery cannot claim the archive, so another site may have taken over.",
+        "The recovery cannot claim the archive, so it cannot check that no other site has taken over.",
         "Restore access to the archive. If no other site was promoted, you can approve the recovery instead, which "
         "loses the transactions that only the archive has.",
         runbook=Runbook.ARCHIVE_AND_FAILOVER,

@@ -45,7 +45,7 @@ from ccf_operator.domain.quorum.quorum_loss import Deadlock
 from ccf_operator.domain.quorum.survivors import judge_deadlock
 from ccf_operator.domain.recovery.fencing import STOPPING
 from ccf_operator.domain.recovery.stakes import stakes_of
-from ccf_operator.domain.recovery.standing_approval import has_read_every_ledger, unread_archive
+from ccf_operator.domain.recovery.standing_approval import has_read_every_ledger
 from ccf_operator.domain.recovery.two_services import is_old_service_discarded
 from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapshots
 from ccf_operator.domain.sentences import join_sentences
@@ -226,7 +226,7 @@ def _repair_and_wait(context: ReadOnlyContext) -> list[Step]:
         return [*check_admission(context, unadmitted), wait]
     repair = "If you can, bring back the missing volumes or Kubernetes nodes"
     if context.status.copied_from is not None or context.status.promotion is not None:  # The old nodes stay fenced.
-        repair = f"If you {'cannot read the archive' if unread_archive(attempt) else 'can'}, use a later copy"
+        repair = "If you have a later backup or later disk snapshots, restore those instead"
     if _failed_volumes(attempt):
         repair += ", or fix what made the candidates fail"
     writers = _unreported_writers(context)

@@ -150,8 +150,9 @@ def _describe_shortage(found: TooFewLedgers) -> str:
         return f"{requirement}, but the operator recovered {too_few}."
     why = ", ".join(f"{_DOUBTS[doubt]} ({counted(number, 'node')})" for doubt, number in found.doubts)
     return (
-        f"{requirement}, but {too_few} {'are' if complete > 1 else 'is'} known to be complete. The operator recovered "
-        f"{counted(found.recovered, 'ledger')}, of which {incomplete} may lack the last writes: {why}."
+        f"{requirement}, but {too_few} {'are' if complete > 1 else 'is'} known to be complete. From those nodes, the "
+        f"operator recovered {counted(found.recovered, 'ledger')}, of which {incomplete} may lack the last writes: "
+        f"{why}."
     )
 
 

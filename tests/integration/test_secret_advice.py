@@ -15,13 +15,15 @@ from support.domain.given import context, status
 
 
 @pytest.mark.parametrize("how", ["create", "apply", "apply --server-side"])
-async def test_updating_the_credentials_keeps_the_other_keys(world: World, terminal: Terminal, how: str) -> None:
+async def test_updating_the_credentials_keeps_the_other_keys(world: World, terminal: Terminal, tmp_path, how) -> None:
+    file = tmp_path / "keys.env"
+    file.write_text("AWS_ACCESS_KEY_ID=new\n")
+
     def update() -> dict[str, str]:
         old = "--from-literal=AWS_ACCESS_KEY_ID=old --from-literal=ca.crt=authority"
         terminal.run(f"kubectl create secret generic keys {old} --dry-run=client -o yaml | kubectl {how} -f -")
-        terminal.run("echo AWS_ACCESS_KEY_ID=new > FILE")
         network = context(status(), namespace=world.namespace)
-        terminal.run(offers.update_secret(network, "keys", "--from-env-file=FILE").command)
+        terminal.run(offers.update_secret(network, "keys", f"--from-env-file={file}").command)
         stored = json.loads(terminal.run("kubectl get secret keys -o jsonpath='{.data}'"))
         return {key: base64.b64decode(value).decode() for key, value in stored.items()}
 

@@ -14,6 +14,7 @@ from ccf_operator.cli.cluster.waiting import is_serving
 from ccf_operator.cli.drill.original import is_down
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.presentation.availability import has_outage
+from model.checks.offered_steps import offered_steps
 from model.governed import opened
 from model.steps.running_service import backups, living
 from model.steps.stalls import (
@@ -115,7 +116,9 @@ def test_advised_limit_rolls_out_without_failing_a_gitops_sync():
     old = {node.pod for node in living(history)}
     report(history, {"client": Sessions(0, 2000)}, **dict.fromkeys(old, FULL))
     run(history, 70)
-    limits = json.loads(shlex.split(history.status.next_step.splitlines()[-1])[-1])["spec"]["clientInterface"]
+    limits = json.loads(shlex.split(offered_steps(history.status.next_step)[-1].commands[0])[-1])["spec"][
+        "clientInterface"
+    ]
     history.spec = history.spec.model_copy(update={"client_interface": ClientInterface(**limits)})
     history.generation += 1
     for _ in range(150):

@@ -6,6 +6,7 @@ import shlex
 import pytest
 
 from ccf_operator.domain.spec_digests import pod_spec_digest
+from model.checks.offered_steps import offered_steps
 from model.steps.scenarios import awaiting_members, is_awaiting_members
 
 
@@ -43,7 +44,7 @@ def test_lack_of_memory_is_reported_until_the_advised_change_recovers_the_servic
     for is_vote_seen in (False, True):
         for status in crash(history, out_of_memory=True, is_vote_seen=is_vote_seen):
             assert "OOMKilled" in status.message
-            patch = json.loads(shlex.split(status.next_step.splitlines()[-1])[-1])
+            patch = json.loads(shlex.split(offered_steps(status.next_step)[-1].commands[0])[-1])
             assert patch == {"spec": {"pods": {"resources": {side: {"memory": "2048Mi"}}}}}
     assert history.status.next_step == wording
 

@@ -116,9 +116,8 @@ def test_advised_limit_rolls_out_without_failing_a_gitops_sync():
     old = {node.pod for node in living(history)}
     report(history, {"client": Sessions(0, 2000)}, **dict.fromkeys(old, FULL))
     run(history, 70)
-    limits = json.loads(shlex.split(offered_steps(history.status.next_step)[-1].commands[0])[-1])["spec"][
-        "clientInterface"
-    ]
+    [patch] = offered_steps(history.status.next_step)[-1].commands
+    limits = json.loads(shlex.split(patch)[-1])["spec"]["clientInterface"]
     history.spec = history.spec.model_copy(update={"client_interface": ClientInterface(**limits)})
     history.generation += 1
     for _ in range(150):

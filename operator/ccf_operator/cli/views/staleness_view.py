@@ -29,8 +29,8 @@ _CONCLUSIONS = {
 }
 _AT_STAKE = "Without the operator, no failed node is replaced, and no recovery or failover makes progress."
 _AFTER_TAKEOVER = (
-    f"{WARNING} If another cluster has taken over this network, read the runbook before you start this operator. It "
-    "could start a second service."
+    f"{WARNING} If someone has failed over or restored this network elsewhere, read the runbook before you start this "
+    "operator. It could start a second service."
 )
 
 

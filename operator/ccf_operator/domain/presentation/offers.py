@@ -129,7 +129,7 @@ def delete_claims(context: ReadOnlyContext, claims: Iterable[str]) -> Offer:
 
 
 def delete_volume(context: ReadOnlyContext, claim: ClaimView) -> Offer:
-    """Delete a PVC for good. The operator would recreate the PVC of a retained PersistentVolume."""
+    """Delete a PVC permanently. The operator would recreate the PVC of a retained PersistentVolume."""
     offer = delete_claims(context, [claim.name])
     if claim.reclaim_policy == "Delete":
         return offer

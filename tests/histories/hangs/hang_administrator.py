@@ -86,8 +86,9 @@ def _follow_status(history: HangHistory, is_done, patience: int) -> None:
 
 
 def _take_a_step(history: HangHistory) -> bool:
+    advice = re.sub(r"(?m)^Warning: .*\n", "", history.status.next_step)  # A warning names disks, but is no step.
     for name, step in _STEPS.items():
-        if step(history, history.status.next_step):
+        if step(history, advice):
             history.note(f"The administrator {name}.")
             history.counts[f"administrator {name}"] += 1
             history.pass_time(1)
@@ -199,7 +200,7 @@ def _add_hosts(history: HangHistory, advice: str) -> bool:
 
 
 def _bring_hosts_back(history: HangHistory, advice: str) -> bool:
-    if not re.search(r"bring back the .*Kubernetes node", advice):
+    if not re.search(r"bring back the .*Kubernetes node|can return, bring it back", advice):
         return False
     cluster = history.cluster
     needed = {cluster.claims[pod.volume].machine for pod in cluster.pods.values() if pod.machine is None}

@@ -69,7 +69,7 @@ MUTATIONS = (
     Mutation(
         9,
         "the annotation of a skipped service stays final while a joiner writes to its volume",
-        "domain.adoption.volume_annotations._during_attempt",
+        "domain.adoption.volume_annotations.annotation_during_attempt",
         lambda _context, _volume, known: known,
         _older_disks("test_second_adoption_reuses_no_generation_that_a_joiner_wrote_on_a_newer_disk"),
     ),

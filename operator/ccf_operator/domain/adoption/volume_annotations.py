@@ -53,12 +53,14 @@ def annotation_changes(context: ReadOnlyContext) -> Iterator[AnnotateClaim]:
         if context.status.attempt is None or is_new_follower:
             wanted = annotation_of(context, volume) or _with_sightings(context, known)
         else:
-            wanted = _during_attempt(context, volume, known) if known is not None else None
+            wanted = annotation_during_attempt(context, volume, known) if known is not None else None
         if wanted is not None and (known is None or _without_mark(wanted) != _without_mark(known)):
             yield from _write(context, volume, wanted)
 
 
-def _during_attempt(context: ReadOnlyContext, volume: VolumeRecord, known: VolumeAnnotation) -> VolumeAnnotation | None:
+def annotation_during_attempt(
+    context: ReadOnlyContext, volume: VolumeRecord, known: VolumeAnnotation
+) -> VolumeAnnotation | None:
     """Return an annotation that is not final, because the attempt can write to any volume, whatever its service."""
     of_older_disk = annotation_of(context, volume) if is_skipped(context.status, known) else None
     return of_older_disk or _with_sightings(context, known.model_copy(update={"final": False}))

@@ -5,9 +5,9 @@ from __future__ import annotations
 from ccf_operator.api.reasons import Reason
 from hack.excerpts import OMISSION, SUMMARY, lines_with, sections
 from hack.site_commands import ANSWER, failover_output, status_output
-from histories.sites.restore_steps import decide, new_cluster, original, take_over  # type: ignore[import-not-found]
 from model.ccf_model import last_tx_id  # type: ignore[import-not-found]
 from model.site_history import Site  # type: ignore[import-not-found]
+from model.steps.restore_steps import decide, new_cluster, original, take_over  # type: ignore[import-not-found]
 from model.steps.site_steps import change, fence, replaced, run, sites  # type: ignore[import-not-found]
 from support.consortium.refusals import truncated_view  # type: ignore[import-not-found]
 

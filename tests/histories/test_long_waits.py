@@ -22,6 +22,7 @@ from ccf_operator.contract.archive import Task
 from ccf_operator.domain.decide import decide
 from ccf_operator.model.labels import VOLUME_ANNOTATION
 from histories import unattended_search
+from histories.hangs.hung_disk_steps import cut_power, periodic, set_recovery, with_hung_disk
 from histories.service.power_events import UNSYNCED
 from model.checks.hang_invariants import commits
 from model.hang_history import HangHistory, Setup, network
@@ -30,31 +31,6 @@ from model.steps.scenarios import kill, reconcile_until
 from model.steps.site_steps import sites
 
 EXCLUDE = "kubectl ccf recovery exclude"
-
-
-def periodic(**settings) -> HangHistory:
-    """Return a network that needs every volume to recover from a power cut without an approval."""
-    return network(Setup(operator_member=False, durability="Periodic", **settings))
-
-
-def cut_power(history: HangHistory) -> tuple[str, str]:
-    """Restart all hosts. Return the volume and the host of a backup."""
-    pod = history.cluster.pods[backups(history)[0].pod]
-    for host in history.cluster.machines:
-        history.cluster.power_off(host)
-        history.cluster.power_on(host)
-    return pod.volume, pod.machine
-
-
-def with_hung_disk(history: HangHistory) -> tuple[str, str]:
-    volume, host = cut_power(history)
-    history.cluster.hang_disk(volume, history.now)
-    return volume, host
-
-
-def set_recovery(history: HangHistory, **fields) -> None:
-    history.spec = history.spec.model_copy(update={"recovery": history.spec.recovery.model_copy(update=fields)})
-    history.generation += 1
 
 
 def follow_manifests(history: HangHistory) -> None:

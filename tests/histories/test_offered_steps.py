@@ -9,15 +9,18 @@ from ccf_operator.api.reasons import Reason
 from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.views.choices import stakes_of
 from ccf_operator.domain.presentation.consequences import of_decision
-from histories.service.unattended_recovery import destroy, let_survivor_lag, wait_for_choice, with_settings
-from histories.sites.restore_steps import decide, new_cluster, original
+from histories.service.unattended_recovery import (
+    ALL_VERIFIED,
+    OUT_OF_SERVICE,
+    destroy,
+    let_survivor_lag,
+    wait_for_choice,
+    with_settings,
+)
 from model.checks.offered_steps import assert_losing_steps_have_warnings, lost_by, offered_steps
+from model.steps.restore_steps import archive_unreachable, archive_waived, restored
 from model.steps.running_service import run_for
 from model.steps.scenarios import opened, reconcile_until
-from model.steps.site_steps import fence, run
-
-OUT_OF_SERVICE = {"outOfService": {"rpo": "30m"}}
-ALL_VERIFIED = {"allVolumesVerified": True}
 
 
 def hosts_off(standing=OUT_OF_SERVICE):
@@ -45,28 +48,6 @@ def paused():
     history.decide(Action.ABORT)
     history.settle()
     return history
-
-
-def restored(name="east"):
-    """The disks of a lost cluster are restored, and its archive reaches further."""
-    old, backup, _ = original(name)
-    committed = dict(old.committed)
-    fence(old)
-    new = run(run(new_cluster(old, backup)))
-    new.committed = committed
-    return new
-
-
-def archive_unreachable():
-    site = restored()
-    site.connection.is_down = True
-    decide(site, "VolumesFound")
-    assert site.status.reason == Reason.ARCHIVE_UNREACHABLE
-    return site
-
-
-def archive_waived():
-    return decide(archive_unreachable(), "ArchiveUnreachable")
 
 
 LOSING_STEPS = {

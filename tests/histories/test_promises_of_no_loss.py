@@ -11,20 +11,27 @@ from ccf_operator.api.decision import Action
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.cli.cluster.network import Network
+from ccf_operator.cli.display.terminal import plain
 from ccf_operator.cli.views import recovery_plan
 from ccf_operator.cli.views.choices import stakes_of
 from ccf_operator.domain.presentation.consequences import WAIT, of_decision
-from histories.service.test_loss_verdict import after_power_cut, approve, open_unobserved
-from histories.service.unattended_recovery import destroy, let_survivor_lag, wait_for_choice, with_settings
-from histories.test_long_waits import periodic, set_recovery, with_hung_disk
-from histories.test_offered_steps import ALL_VERIFIED, OUT_OF_SERVICE, archive_waived
+from histories.hangs.hung_disk_steps import periodic, set_recovery, with_hung_disk
+from histories.service.lossy_recoveries import after_power_cut, approve, open_unobserved
+from histories.service.unattended_recovery import (
+    ALL_VERIFIED,
+    OUT_OF_SERVICE,
+    destroy,
+    let_survivor_lag,
+    wait_for_choice,
+    with_settings,
+)
 from model.checks.offered_steps import assert_losing_steps_have_warnings, lost_by, offered_steps
 from model.history import History
 from model.site_history import active_site
+from model.steps.restore_steps import archive_waived
 from model.steps.running_service import run_for
 from model.steps.scenarios import has_winner, kill, reconcile_until
 from model.steps.site_steps import commit, fence, run, sites
-from unit.cli.screens import plain
 
 
 def network_of(history: History) -> Network:

@@ -9,26 +9,12 @@ from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.views.recovery_plan import plan
 from ccf_operator.model.durations import Duration
 from histories import unattended_search
+from histories.service.lossy_recoveries import change, with_durability
 from model import hang_history
 from model.checks.status_invariants import assert_advice_changes_the_spec
 from model.cloud import production_network
 from model.kubernetes_model import Violation
 from model.steps.running_service import backups, run_for
-
-
-def change(history, part, **fields):
-    changed = getattr(history.spec, part).model_copy(update=fields)
-    history.spec = history.spec.model_copy(update={part: changed})
-    history.generation += 1
-
-
-def with_durability(durability):
-    history = production_network("abcabc")
-    change(history, "storage", durability=durability)
-    run_for(history, 300)
-    assert {record.durability.mode for record in history.status.joined_nodes()} == {durability}
-    history.watch()
-    return history
 
 
 def lose_two_hosts(history, *, deleted=False):

@@ -9,7 +9,7 @@ from ccf_operator.api.decision import Action
 from ccf_operator.api.durability import Durability
 from ccf_operator.api.reasons import Reason
 from ccf_operator.domain.recovery.data_loss.verdict import REPORTED_FOR
-from histories.hangs.test_advice_after_lost_hosts import with_durability
+from histories.service.lossy_recoveries import after_power_cut, approve, open_unobserved, with_durability
 from model.checks.loss_verdicts import MAY_BE_LOST, NONE_LOST, SOME_LOST, shown_verdict
 from model.history import History
 from model.steps.scenarios import (
@@ -36,34 +36,6 @@ def after_crash(*, trusted: bool = False) -> History:
     history = opened(trusted=trusted)
     kill(history)
     return history
-
-
-def after_power_cut(*, is_observed: bool, trusted: bool = False) -> History:
-    """Every host loses its last two commits, which the operator may have seen."""
-    history = opened(trusted=trusted)
-    history.settle()
-    for _ in range(3):
-        history.write()
-    if is_observed:
-        history.pass_time(6)
-        history.settle()
-    for machine in history.cluster.machines:
-        history.cluster.power_off(machine, unsynced=2)
-    history.heal()
-    return history
-
-
-def approve(history: History) -> None:
-    reconcile_until(history, lambda: history.status.reason == Reason.APPROVAL_REQUIRED)
-    history.decide(Action.APPROVE)
-    reconcile_until(history, lambda: is_awaiting_members(history))
-
-
-def open_unobserved(history: History) -> None:
-    history.accept()
-    history.submit_shares()
-    history.pass_time(1)
-    history.write()
 
 
 def forget_verdicts(history: History) -> None:

@@ -8,6 +8,9 @@ from ccf_operator.api.spec import Recovery
 from model.history import History
 from model.steps.scenarios import assert_healthy_without_loss, has_winner, reconcile_until
 
+OUT_OF_SERVICE = {"outOfService": {"rpo": "30m"}}
+ALL_VERIFIED = {"allVolumesVerified": True}
+
 
 def with_settings(history: History, **recovery: object) -> History:
     """Replace `spec.recovery`, and let the operator confirm the latest commit. Pods that cannot start fail soon."""

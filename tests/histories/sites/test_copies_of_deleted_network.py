@@ -4,10 +4,10 @@ import pytest
 
 from ccf_operator.api.decision import Action, DecisionState
 from histories.service.events import event_sequence
-from histories.sites.restore_steps import asks_for_failover, decide, head_of, new_cluster, original, take_over
 from histories.sites.site_excuses import COPY_WARNING
 from histories.sites.site_search import Script, play
 from model.site_objects import back_up, without_files
+from model.steps.restore_steps import asks_for_failover, decide, head_of, new_cluster, original, take_over
 from model.steps.site_steps import commit, run
 
 with_and_without_site = pytest.mark.parametrize("name", ["east", None])

@@ -10,11 +10,11 @@ from ccf_operator.api.decision import Action
 from ccf_operator.api.spec import Recovery
 from ccf_operator.contract.volume_annotation import read_annotation, write_annotation
 from ccf_operator.model.labels import VOLUME_ANNOTATION
-from histories.sites.restore_steps import new_cluster, recover_without_archiving, take_over
 from model import kubernetes_model
 from model.ccf_model import Log
 from model.site_history import Site, active_site
 from model.site_objects import ClusterBackup, back_up, restore, with_disks_of
+from model.steps.restore_steps import new_cluster, recover_without_archiving, take_over
 from model.steps.site_steps import commit, fence, run
 
 

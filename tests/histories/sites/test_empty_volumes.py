@@ -8,9 +8,9 @@ import pytest
 from ccf_operator.api.decision import Action
 from ccf_operator.contract.volume_annotation import read_annotation, write_annotation
 from ccf_operator.model.labels import VOLUME_ANNOTATION
-from histories.sites.restore_steps import asks_for_failover, new_cluster, original, recover_without_archiving, take_over
 from model.site_history import active_site
 from model.site_objects import back_up, restore, without_files
+from model.steps.restore_steps import asks_for_failover, new_cluster, original, recover_without_archiving, take_over
 from model.steps.site_steps import commit, fence, run
 
 

@@ -1,7 +1,7 @@
 """A site that has lost the service names the PVCs that may hold the only copy of lost transactions."""
 
 from ccf_operator.model.labels import VOLUME_ANNOTATION
-from histories.sites.restore_steps import decide, new_cluster, original
+from model.steps.restore_steps import decide, new_cluster, original
 from model.steps.scenarios import reconcile_until
 from model.steps.site_steps import commit, fence, replaced, run, sites
 

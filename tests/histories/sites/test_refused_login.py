@@ -3,7 +3,7 @@
 import pytest
 
 from ccf_operator.api.decision import Action
-from histories.sites.restore_steps import asks_for_failover, decide, new_cluster, open_without_bucket, original
+from model.steps.restore_steps import asks_for_failover, decide, new_cluster, open_without_bucket, original
 from model.steps.scenarios import kill, reconcile_until
 from model.steps.site_steps import assert_follows, commit, fence, run, sites
 from support.domain.given_archive import status_after

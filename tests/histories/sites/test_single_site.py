@@ -9,7 +9,11 @@ from ccf_operator.api.spec import Recovery, Restore
 from ccf_operator.contract.archive import Task
 from ccf_operator.contract.volume_annotation import read_annotation, write_annotation
 from ccf_operator.model.labels import ARCHIVE_ANNOTATION, VOLUME_ANNOTATION
-from histories.sites.restore_steps import (
+from model.bucket_model import Bucket
+from model.ccf_model import last_tx_id
+from model.site_history import Site, active_site
+from model.site_objects import back_up
+from model.steps.restore_steps import (
     asks_for_failover,
     decide,
     head_of,
@@ -18,10 +22,6 @@ from histories.sites.restore_steps import (
     recover_without_archiving,
     take_over,
 )
-from model.bucket_model import Bucket
-from model.ccf_model import last_tx_id
-from model.site_history import Site, active_site
-from model.site_objects import back_up
 from model.steps.scenarios import kill, names, reconcile_until
 from model.steps.site_steps import assert_stays_down, change, commit, fence, health, run
 

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from histories.sites.restore_steps import decide, new_cluster, original, take_over
+from model.steps.restore_steps import decide, new_cluster, original, take_over
 from model.steps.scenarios import reconcile_until
 from model.steps.site_steps import fence, replaced, run
 from support.domain.given_archive import status_after

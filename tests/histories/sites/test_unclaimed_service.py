@@ -3,7 +3,9 @@
 import pytest
 
 from ccf_operator.backup.archive.claiming import claim
-from histories.sites.restore_steps import (
+from model.bucket_model import Bucket, Connection
+from model.ccf_model import last_tx_id
+from model.steps.restore_steps import (
     asks_for_failover,
     head_of,
     new_cluster,
@@ -11,8 +13,6 @@ from histories.sites.restore_steps import (
     original,
     take_over,
 )
-from model.bucket_model import Bucket, Connection
-from model.ccf_model import last_tx_id
 from model.steps.scenarios import is_awaiting_members, kill, reconcile_until
 from model.steps.site_steps import assert_stays_down, commit, fence, run
 from support.backups.archive_logs import failover

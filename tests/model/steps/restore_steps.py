@@ -3,6 +3,7 @@
 from copy import deepcopy
 from functools import cache
 
+from ccf_operator.api.reasons import Reason
 from ccf_operator.contract.archive import Task
 from model.bucket_model import Connection
 from model.site_history import active_site
@@ -79,3 +80,25 @@ def recover_without_archiving(site):
     run(run(site), after=100)
     assert head_of(site).service != site.status.service.public_key
     return ledger
+
+
+def restored(name="east"):
+    """The disks of a lost cluster are restored, and its archive reaches further."""
+    old, backup, _ = original(name)
+    committed = dict(old.committed)
+    fence(old)
+    new = run(run(new_cluster(old, backup)))
+    new.committed = committed
+    return new
+
+
+def archive_unreachable():
+    site = restored()
+    site.connection.is_down = True
+    decide(site, "VolumesFound")
+    assert site.status.reason == Reason.ARCHIVE_UNREACHABLE
+    return site
+
+
+def archive_waived():
+    return decide(archive_unreachable(), "ArchiveUnreachable")

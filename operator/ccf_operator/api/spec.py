@@ -317,6 +317,10 @@ class Recovery(ApiModel):
         description="If set, the operator takes a VolumeSnapshot of each volume before a recovery uses the volume.",
     )
 
+    def without_trusted_disks(self) -> Recovery:
+        """Return these settings for a proof that must not rely on `trustMachineDisks`."""
+        return self.model_copy(update={"trust_machine_disks": False})
+
 
 class RestoreArchive(ApiModel):
     """The point in an archive at which a restore stops."""

@@ -470,6 +470,11 @@ class NetworkStatus(StatusModel):
         return self.adopted.copied_from if self.adopted is not None else None
 
     @property
+    def recovers_copies(self) -> bool:
+        """Whether a recovery uses copies of another network's ledger, so that the nodes of that network stay fenced."""
+        return self.copied_from is not None or self.promotion is not None
+
+    @property
     def is_superseded(self) -> bool:
         """Whether another site has taken over, so that no node may run."""
         return self.archive is not None and self.archive.role is SiteRole.SUPERSEDED

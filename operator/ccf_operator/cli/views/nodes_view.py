@@ -39,10 +39,32 @@ def nodes_section(
     status = network.status
     health = service_health(status) if staleness is None else ServiceHealth.UNKNOWN
     shown, past = _shown_nodes(status)
+    rows = _table(network, shown, node_answers, health, staleness, now)
+    parts: list[RenderableType] = [rows] if shown or network.foreign_pods else [Text("None yet.", style="dim")]
+    if staleness is None:
+        parts += _notes(status, shown)
+    parts += _foreign_pod_notes(network, node_answers)
+    if past:
+        parts.append(Text(f"Not shown: {counted(past, 'terminated node')}.", style="dim"))
+    if staleness is None:
+        parts += _placement(status)
+    is_counted = status.ready_nodes and health is not ServiceHealth.UNKNOWN
+    return titled(f"Nodes  {status.ready_nodes} serving clients" if is_counted else "Nodes", *parts)
+
+
+def _table(
+    network: Network,
+    shown: list[NodeRecord],
+    node_answers: Mapping[str, NodeAnswers],
+    health: ServiceHealth,
+    staleness: Staleness | None,
+    now: datetime,
+) -> Rows:
+    """Render one row for each shown node and each foreign pod."""
     zones = {record.name: record.machine.zone for record in shown if record.machine and record.machine.zone}
     zone_column = ("zone",) if zones else ()
     rows = Rows("node", "role", "state", KUBERNETES_NODE, *zone_column, "commit", "lag", network=network.name)
-    lags = _lags(status, node_answers) if staleness is None else {}
+    lags = _lags(network.status, node_answers) if staleness is None else {}
     for record in shown:
         answers = node_answers.get(record.name)
         rows.add(
@@ -56,16 +78,7 @@ def nodes_section(
         )
     for pod in network.foreign_pods:
         rows.add(pod.name, "–", _foreign_state(network, pod), pod.machine or "–", *["–"] * (len(zone_column) + 2))
-    parts: list[RenderableType] = [rows] if shown or network.foreign_pods else [Text("None yet.", style="dim")]
-    if staleness is None:
-        parts += _notes(status, shown)
-    parts += _foreign_pod_notes(network, node_answers)
-    if past:
-        parts.append(Text(f"Not shown: {counted(past, 'terminated node')}.", style="dim"))
-    if staleness is None:
-        parts += _placement(status)
-    is_counted = status.ready_nodes and health is not ServiceHealth.UNKNOWN
-    return titled(f"Nodes  {status.ready_nodes} serving clients" if is_counted else "Nodes", *parts)
+    return rows
 
 
 def _shown_nodes(status: NetworkStatus) -> tuple[list[NodeRecord], int]:
@@ -99,6 +112,11 @@ def _state(record: NodeRecord, answers: NodeAnswers | None, health: ServiceHealt
     is_unresponsive = not answers.reached if answers is not None else record.silence is not None
     if is_unresponsive:
         return Text("unresponsive", style="warn")
+    return _progress(record, answers, health)
+
+
+def _progress(record: NodeRecord, answers: NodeAnswers | None, health: ServiceHealth) -> Text:
+    """Return the state of a node that shows no fault."""
     if record.serving and health is not ServiceHealth.UP:
         # Without a visible quorum, the operator keeps `serving` only so that it does not cut off any clients.
         return Text("responds" if answers is not None else "unknown", style="warn")

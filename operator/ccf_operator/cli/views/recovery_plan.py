@@ -225,7 +225,7 @@ def _approval_plan(network: Network, attempt: Attempt, abort: Choices) -> Recove
         choices = (*_if_possible(network, Action.PIN, *pins), *abort)
         return RecoveryPlan(_as_reported(status), _reasons(status, attempt), tuple(attempt.possible_loss), choices)
     if best is None:
-        repair = _KEEP_FENCED if _recovers_copies(status) else "Bring back a missing volume or Kubernetes node."
+        repair = _KEEP_FENCED if status.recovers_copies else "Bring back a missing volume or Kubernetes node."
         return RecoveryPlan(
             f"None of the available volumes can be recovered. {repair}",
             _reasons(status, attempt),
@@ -268,16 +268,12 @@ def _mode(network: Network) -> str:
     return str((network.spec.get("recovery") or {}).get("mode", RecoveryMode.AUTOMATIC))
 
 
-def _recovers_copies(status: NetworkStatus) -> bool:
-    return status.copied_from is not None or status.promotion is not None
-
-
 def _without_approval(network: Network) -> str:
     if _mode(network) == RecoveryMode.MANUAL:
         return "In Manual mode, every recovery needs your approval."
     if has_read_every_ledger(network.status):
         return EVERY_LEDGER_READ
-    if _recovers_copies(network.status):
+    if network.status.recovers_copies:
         return _KEEP_FENCED
     return "Otherwise, it continues automatically when enough missing volumes or Kubernetes nodes return."
 
@@ -305,7 +301,7 @@ def _reasons(status: NetworkStatus, attempt: Attempt) -> tuple[str, ...]:
     count = len(attempt.configuration)
     reasons = [*_observations(status, attempt.evidence)]
     need = deciding_minority(count)
-    if not _recovers_copies(status):  # An intact copy can still be old.
+    if not status.recovers_copies:  # An intact copy can still be old.
         reasons.append(f"No committed transaction is lost if {need} of the {count} nodes' ledgers are intact.")
     if attempt.base_high_water_mark:
         reasons.append(f"TxID {attempt.base_high_water_mark} is known to have been committed before the failure.")

@@ -74,7 +74,7 @@ def settings_for_proof(context: ReadOnlyContext) -> Recovery:
     recovery = context.spec.recovery
     if context.observation.machines is None:
         return recovery
-    return recovery.model_copy(update={"trust_machine_disks": False})
+    return recovery.without_trusted_disks()
 
 
 def switchover_blocked(why: str) -> AttemptState:

@@ -225,7 +225,7 @@ def _repair_and_wait(context: ReadOnlyContext) -> list[Step]:
     if unadmitted and unread <= {record.volume for record in unadmitted}:
         return [*check_admission(context, unadmitted), wait]
     repair = "If you can, bring back the missing volumes or Kubernetes nodes"
-    if context.status.copied_from is not None or context.status.promotion is not None:  # The old nodes stay fenced.
+    if context.status.recovers_copies:  # The old nodes stay fenced.
         repair = "If you have a later backup or later disk snapshots, restore those instead"
     if _failed_volumes(attempt):
         repair += ", or fix what made the candidates fail"

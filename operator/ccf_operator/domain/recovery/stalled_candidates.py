@@ -105,7 +105,7 @@ def judge_exclusion(stakes: Stakes, excluded: Collection[str]) -> ExclusionRisk:
     attempt = _after_exclusion(status.attempt, volumes)
     if assess_data_loss(status, attempt, recovery).loss_possible:
         return ExclusionRisk.NEEDS_APPROVAL
-    without_trust = recovery.model_copy(update={"trust_machine_disks": False})
+    without_trust = recovery.without_trusted_disks()
     is_proven = not assess_data_loss(status, attempt, without_trust).loss_possible
     return ExclusionRisk.NONE if is_proven else ExclusionRisk.UNASKED
 

@@ -31,7 +31,7 @@ def is_loss_ruled_out(context: ReadOnlyContext) -> bool:
 
     `trustMachineDisks` accepts a risk when nothing better exists. It is no reason to skip a volume that may be better.
     """
-    without_trust = context.spec.recovery.model_copy(update={"trust_machine_disks": False})
+    without_trust = context.spec.recovery.without_trusted_disks()
     return not assess_data_loss(context.status, context.attempt, without_trust).loss_possible
 
 

@@ -1,7 +1,7 @@
 """Checks that a step which would lose a commit is never offered without a warning.
 
 The check knows only the text of `status.nextStep`. It runs each command that has no warning on a copy of the history,
-and compares the lost commits with those of a copy in which nobody acts.
+and compares the lost commits with those of a copy in which no administrator acts.
 
 It cannot see a loss that waiting causes too, a fork, or a loss after which no service has a leader. It does not try
 advice without a command, the commands in `_CHANGES_NO_LEDGER`, or what only the plugin offers. It does not check

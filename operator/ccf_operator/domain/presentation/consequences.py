@@ -143,7 +143,7 @@ def of_continuing(stakes: Stakes) -> Consequence:
 
 
 def of_opening(status: NetworkStatus) -> Consequence:
-    """Return what the members give up by opening a service."""
+    """Return what the members lose by opening a service."""
     if status.attempt is None or not status.attempt.approved_loss:
         return GOVERNANCE
     return Harmful(
@@ -181,7 +181,7 @@ def describe_waiting(stakes: Stakes) -> str:
 
 
 def _may_lose_at_deadline(stakes: Stakes) -> bool:
-    """Return whether the attempt can give up on a volume or on the archive, and then continue without a decision."""
+    """Return whether the attempt can stop waiting for a volume or the archive, and then continue without a decision."""
     attempt, recovery = stakes.status.attempt, stakes.recovery
     if attempt is None or recovery.mode is RecoveryMode.MANUAL:
         return False
@@ -218,7 +218,7 @@ def _of_approval(stakes: Stakes) -> Consequence:
         rival = "the original network still runs, or another site" if status.copied_from else "another site"
         return Harmful(
             describe_waiting(stakes),
-            "Approving continues without the archive, and gives up the transactions that only the archive has. If "
+            "Approving continues without the archive, and loses the transactions that only the archive has. If "
             f"{rival} has taken over, {_FORK}.",
         )
     if attempt.reason is Reason.MAY_HAVE_OPENED:
@@ -236,7 +236,7 @@ def _risks_of_choice(stakes: Stakes, attempt: Attempt) -> Iterator[str]:
     elif stakes.recovery.trust_machine_disks and attempt.lossless_since is None:
         yield "Because spec.recovery.trustMachineDisks is set, the ledger may lack writes that a disk lost."
     if unread_archive(attempt) is not None:
-        yield "The archive was not read, so you also give up the transactions that only the archive has."
+        yield "The archive was not read, so you also lose the transactions that only the archive has."
     if stakes.status.adopted is not None and stakes.status.promotion is None:
         yield f"If the service runs anywhere else, {_FORK}."
 

@@ -268,7 +268,7 @@ def _end(
     """Move the attempt to `status.history` with this result, and stop the nodes that still belong to the attempt.
 
     A successful attempt stops no running node here, because `complete_attempt` has moved its nodes to the service.
-    `discards_service` states that the attempt gives up a recovered service that clients may have used.
+    `discards_service` states that the attempt abandons a recovered service that clients may have used.
     """
     attempt = draft.attempt
     check(attempt.phase, result)

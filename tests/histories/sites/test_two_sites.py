@@ -105,6 +105,12 @@ def test_unnamed_cluster_that_returns_during_its_takeover_reads_the_archive_agai
     assert replay(_script("east has a spare volume", *rebuilt, "original returns", layout=Layout.UNNAMED))
 
 
+def test_site_that_ignores_its_lost_service_publishes_a_new_one() -> None:
+    failed_back = ("run with members", 14, 7), ("failover", 13, 4)
+    forgotten = ("delete volumes", 1, 4), ("lose status", 3, 2), ("toggle standby", 5, 7)
+    assert replay(_script("west has claimed", *failed_back, *forgotten))
+
+
 def test_members_learn_of_a_service_that_an_earlier_attempt_discarded() -> None:
     steps = ("crash nodes", 1, 4), "run", ("members", WEST, 0), ("lose site", WEST, 5), "repair", ("advice", WEST, 5)
     sites = start_of(script := _script("east follows", *steps))

@@ -362,7 +362,10 @@ class Invariants:
     def published_identity_is_never_older(
         self, before: IdentityView | None, after: IdentityView, status: NetworkStatus
     ) -> None:
-        if before is not None and after.recovery_count < before.recovery_count and status.adopted is None:
+        """An older service replaces the published one only after an Adopt or an Ignore decision."""
+        if before is None or status.adopted is not None or before.fingerprint in status.ignored:
+            return
+        if after.recovery_count < before.recovery_count:
             raise Violation("clients are told of an older service")
 
     # Candidates

@@ -43,7 +43,7 @@ def _declared_names(root: Path) -> dict[str, list[str]]:
     commands = _all_commands().items()
     kinds: dict[str, Iterable[str]] = {
         "CRD names": (name for crd in crds for name in _crd_names(crd)),
-        "CRD fields": (path for path, _ in _crd_fields(crds)),
+        "CRD fields": crd_fields(root),
         "enum values": (f"{path}={value}" for path, field in _crd_fields(crds) for value in field.get("enum", ())),
         "reasons": (*_enum_values(sources, r"\w*Reason"), *_documented_reasons(root)),
         "conditions": _enum_values(sources, r"ConditionType|\w+Condition"),
@@ -80,6 +80,10 @@ def _agent_names(root: Path, sources: dict[Path, str]) -> dict[str, Iterable[str
         "agent metrics": re.findall(r'(?:_gauge\(|_flags\(|_PREFIX})\s*"?(\w+)"', sources[Path("agent/monitoring.py")]),
         "agent chart values": (path for path, _ in _fields(schema, "values")),
     }
+
+
+def crd_fields(root: Path) -> list[str]:
+    return [path for path, _ in _crd_fields(_crds(root))]
 
 
 def untyped_fields(root: Path) -> list[str]:

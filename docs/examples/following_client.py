@@ -19,7 +19,7 @@ import ssl
 import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from pathlib import Path
 from typing import Any, Self
@@ -34,6 +34,7 @@ FETCH_INTERVAL = 0.25
 POLL_INTERVAL = 0.1
 CONNECT_TIMEOUT = 2.0
 """A Service without endpoints can drop packets, and Linux then retries less and less often. A new attempt is faster."""
+MAX_REDIRECTS = 3
 _FAILURES = (httpx.HTTPError, OSError, KeyError, ValueError)
 
 log = logging.getLogger(__name__)
@@ -55,7 +56,7 @@ class Outcome(StrEnum):
     INVALID = "Invalid"
     """The write is not in the ledger. You can send it again."""
     UNKNOWN = "Unknown"
-    """The write may have committed. Read your data before you send it again."""
+    """The write may have committed, or may still commit. Call `wait_for_commit` again."""
 
 
 def from_config_map(network: str, namespace: str | None = None) -> Source:
@@ -64,7 +65,7 @@ def from_config_map(network: str, namespace: str | None = None) -> Source:
     host, port = os.environ["KUBERNETES_SERVICE_HOST"], int(os.environ["KUBERNETES_SERVICE_PORT"])
     path = f"/api/v1/namespaces/{namespace}/configmaps/{network}-service-identity"
     url = httpx.URL(scheme="https", host=host, port=port, path=path)
-    tls = ssl.create_default_context(cafile=SERVICE_ACCOUNT / "ca.crt")
+    tls = _source_tls(SERVICE_ACCOUNT / "ca.crt")
 
     async def fetch() -> str:
         token = (SERVICE_ACCOUNT / "token").read_text().strip()  # The kubelet rotates it.
@@ -79,7 +80,7 @@ def from_agent(url: str, proxy_ca: Path | None = None) -> Source:
     parsed = httpx.URL(url)
     if parsed.scheme != "https" and not (parsed.scheme == "http" and _is_loopback(parsed.host)):
         raise ValueError(f"Anyone on the path to {url} could replace the certificate. Use HTTPS or a loopback address.")
-    tls = ssl.create_default_context(cafile=proxy_ca)
+    tls = _source_tls(proxy_ca)
 
     async def fetch() -> str:
         return (await _download(parsed, tls, {})).text
@@ -106,7 +107,7 @@ class FollowingClient:
     url: str
     source: Source
     user: tuple[Path, Path] | None = None
-    """The files with the user's certificate and private key."""
+    """The files with the user's certificate and private key. The client reads them again after a 401 response."""
     timeout: float = 5.0
     """How long a node can stay unresponsive before the request fails."""
     patience: float = 30.0
@@ -129,10 +130,11 @@ class FollowingClient:
         await self.close_connections()
 
     async def request(self, method: str, path: str, **options: Any) -> httpx.Response:
-        """Send a request at most once, and return the response with any status. `options` go to httpx.
+        """Run a request at most once, and return the response with any status. `options` go to httpx.
 
-        Raises httpx.TransportError. After NotSent, httpx.ConnectError or httpx.ConnectTimeout, no node has received
-        the request. After any other error, a write may have run.
+        Raises httpx.TransportError. After NotSent, httpx.ConnectError or httpx.ConnectTimeout, no node has run the
+        request. After any other error, or a status such as 504, a write may have run or may still run later. A read
+        cannot rule that out, so repeat the write only if your application ignores duplicates. See write-a-client.md.
         """
         problem: Exception | None = None
         deadline = asyncio.get_running_loop().time() + self.patience
@@ -206,10 +208,7 @@ class FollowingClient:
         self._must_fetch, self._next_fetch = False, time.monotonic() + FETCH_INTERVAL
 
     async def _identify(self, certificate: str) -> Service:
-        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # It checks the host name, and trusts no public CA.
-        tls.load_verify_locations(cadata=certificate)
-        if self.user is not None:
-            tls.load_cert_chain(*self.user)
+        tls = self._tls(certificate)
         async with self._connect(tls) as connection:
             network = (await connection.get("/node/network")).raise_for_status().json()
             previous_key = None
@@ -225,8 +224,12 @@ class FollowingClient:
         keep = False
         try:
             response = await connection.request(method, path, **options)
-            # After a server error, another node may do better.
-            keep = idle is self._idle and not response.is_server_error
+            # After a server error or a redirect, another node may do better.
+            keep = idle is self._idle and not response.is_server_error and _redirect(response) is None
+            for _ in range(MAX_REDIRECTS):
+                if (location := _redirect(response)) is None:
+                    break
+                response = await connection.request(method, location, **options)
         except httpx.TimeoutException:
             await self.close_connections()  # Other connections can lead to the same hung node.
             raise
@@ -237,8 +240,27 @@ class FollowingClient:
                 await connection.aclose()
         if service.key in self._old_keys:
             raise ServiceReplaced(f"The service at {self.url} was recovered during the request.")
+        if response.status_code == httpx.codes.UNAUTHORIZED:
+            await self._reload_user()
         response.extensions["ccf"] = service
         return response
+
+    async def _reload_user(self) -> None:
+        """Use the user's current files for later requests. If they are unusable, the client keeps its key."""
+        if self.user is None or self._service is None:
+            return
+        try:
+            self._service = replace(self._service, tls=self._tls(self._service.certificate))
+        except OSError as error:
+            log.warning("Cannot load the user's certificate and key: %r", error)
+        await self.close_connections()
+
+    def _tls(self, certificate: str) -> ssl.SSLContext:
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # It checks the host name, and trusts no public CA.
+        tls.load_verify_locations(cadata=certificate)
+        if self.user is not None:
+            tls.load_cert_chain(*self.user)
+        return tls
 
     def _connect(self, tls: ssl.SSLContext) -> httpx.AsyncClient:
         timeout = httpx.Timeout(self.timeout, connect=min(self.timeout, CONNECT_TIMEOUT))
@@ -254,6 +276,20 @@ def _outcome(tx_id: str, status: str, writer: Service, reporter: Service) -> Out
         if _seqno(tx_id) >= reporter.first_seqno:
             return Outcome.INVALID
     return Outcome(status) if status in ("Committed", "Invalid") else None
+
+
+def _redirect(response: httpx.Response) -> httpx.URL | None:
+    """Return where CCF redirects a request that it did not run. Any other redirect is the application's response."""
+    if response.status_code != httpx.codes.TEMPORARY_REDIRECT or response.next_request is None:
+        return None
+    location = response.next_request.url
+    return location if location.scheme == "https" and location.path == response.url.path else None
+
+
+def _source_tls(ca_file: Path | None) -> ssl.SSLContext:
+    tls = ssl.create_default_context(cafile=ca_file)
+    tls.verify_flags &= ~ssl.VERIFY_X509_STRICT  # Python 3.13 sets it, and then rejects the CA of older EKS clusters.
+    return tls
 
 
 async def _download(url: httpx.URL, tls: ssl.SSLContext, headers: dict[str, str]) -> httpx.Response:

@@ -6,7 +6,9 @@ import asyncio
 import ipaddress
 import ssl
 import time
+from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import httpx
@@ -15,7 +17,8 @@ import yaml
 from aiohttp import web
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
-from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
 from ccf_operator import constitution
 from ccf_operator.api.service_status import ServiceStatus
@@ -36,7 +39,10 @@ class BalancedSandbox(RealSandbox if EXECUTABLE else Sandbox):
     def configuration(self, name, command, host, **more):
         """Make each node's certificate valid for the balancer's address too."""
         names = {"subject_alt_names": [f"iPAddress:{host}", "iPAddress:127.0.0.1"]}
-        return super().configuration(name, command, host, node_certificate=names, **more)
+        made = super().configuration(name, command, host, node_certificate=names, **more)
+        if name == "redirecting":
+            made["network"]["rpc_interfaces"]["primary"]["redirections"] = {"to_primary": {"kind": "NodeByRole"}}
+        return made
 
 
 @dataclass
@@ -282,17 +288,88 @@ async def test_outcome_is_unknown_while_the_service_is_down(world):
     assert await world.client.wait_for_commit(write, within=0.3) is Outcome.UNKNOWN
 
 
-async def test_user_is_authenticated_and_a_refusal_has_no_outcome(world, tmp_path):
-    user, files = generate_member("carol"), (tmp_path / "carol.pem", tmp_path / "carol.key")
+def new_user(files):
+    """Write a new certificate and key to `files`, and return the action that adds this user."""
+    user = generate_member("carol")
     files[0].write_text(user.certificate_pem)
     files[1].write_text(user.key_pem)
-    set_user = {"name": "set_user", "args": {"cert": user.certificate_pem}}
-    await world.sandbox.propose(world.first, install_journal(authenticated=True), set_user)
+    return {"name": "set_user", "args": {"cert": user.certificate_pem}}
+
+
+async def test_user_is_authenticated_and_a_refusal_has_no_outcome(world, tmp_path):
+    files = tmp_path / "carol.pem", tmp_path / "carol.key"
+    await world.sandbox.propose(world.first, install_journal(authenticated=True), new_user(files))
     entry = {"key": "a", "value": "b"}
     with pytest.raises(ValueError, match="status 401"):
         await world.client.wait_for_commit(await world.client.request("POST", "/app/journal", json=entry))
     async with following.FollowingClient(world.client.url, world.source, user=files) as client:
         assert (await client.request("POST", "/app/journal", json=entry)).status_code == 200
+
+
+async def test_replaced_user_key_is_used_after_a_401_once_both_files_are_complete(world, tmp_path, caplog):
+    files = tmp_path / "carol.pem", tmp_path / "carol.key"
+    await world.sandbox.propose(world.first, install_journal(authenticated=True), new_user(files))
+    old_id = x509.load_pem_x509_certificate(files[0].read_bytes()).fingerprint(hashes.SHA256()).hex()
+    old_key = files[1].read_text()
+    async with following.FollowingClient(world.client.url, world.source, user=files) as client:
+
+        async def write():
+            return (await client.request("POST", "/app/journal", json={"key": "a", "value": "b"})).status_code
+
+        assert await asyncio.gather(write(), write()) == [200, 200]
+        await world.sandbox.propose(world.first, {"name": "remove_user", "args": {"user_id": old_id}}, new_user(files))
+        new_key = files[1].read_text()
+        files[1].write_text(old_key)
+        assert await write() == 401
+        assert "Cannot load the user's certificate and key" in caplog.text
+        files[1].write_text(new_key)
+        assert await write() == 401
+        assert await asyncio.gather(write(), write()) == [200, 200]
+
+
+async def test_redirected_write_commits_and_the_client_leaves_the_backup_node(world):
+    backup = await world.sandbox.join("redirecting", world.first)
+    await world.sandbox.trust(world.first, backup)
+    await is_open(backup)
+    world.balancer.target = backup
+    redirected = await world.write()
+    assert redirected.url.host == world.first.host
+    world.balancer.target = world.first
+    assert (await world.write()).url.host == httpx.URL(world.client.url).host
+    assert await world.client.wait_for_commit(redirected) is Outcome.COMMITTED
+
+
+@pytest.mark.parametrize(
+    ("status", "location", "sent"),
+    [
+        pytest.param(307, "https://{host}/app/journal?a=1", 1 + following.MAX_REDIRECTS, id="endless redirects"),
+        pytest.param(307, "http://{host}/app/journal?a=1", 1, id="redirect without TLS"),
+        pytest.param(307, "https://{host}/app/other", 1, id="the application's redirect"),
+        pytest.param(303, "https://{host}/app/journal?a=1", 1, id="another kind of redirect"),
+        pytest.param(504, "https://{host}/app/journal?a=1", 1, id="forwarding timeout"),
+    ],
+)
+async def test_write_is_repeated_with_its_credentials_only_after_a_redirect_by_ccf(tmp_path, status, location, sent):
+    received = []
+
+    async def network(_):
+        return web.json_response({"recovery_count": 0, "current_service_create_txid": "2.1"})
+
+    async def journal(request):
+        received.append((request.query_string, request.headers["Authorization"], await request.text()))
+        return web.Response(status=status, headers={"Location": location.format(host=request.host)})
+
+    async def source():
+        return (tmp_path / "ca.crt").read_text()
+
+    routes = web.get("/node/network", network), web.post("/app/{endpoint}", journal)
+    async with (
+        https_server(tmp_path / "ca.crt", *routes) as port,
+        following.FollowingClient(f"https://127.0.0.1:{port}", source) as client,
+    ):
+        options = {"params": {"a": 1}, "headers": {"Authorization": "Bearer token"}, "content": "entry"}
+        assert (await client.request("POST", "/app/journal", **options)).status_code == status
+    assert received == [("a=1", "Bearer token", "entry")] * sent
 
 
 @pytest.mark.parametrize(
@@ -325,21 +402,54 @@ def test_loopback_and_https_are_accepted(url):
 
 
 def loopback_tls(ca_file):
-    """Return a server's TLS context for 127.0.0.1, and write its self-signed certificate to `ca_file`."""
-    keys = generate_member("server")
-    key = load_pem_private_key(keys.key_pem.encode(), None)
-    model = x509.load_pem_x509_certificate(keys.certificate_pem.encode())
-    validity = (model.not_valid_before_utc, model.not_valid_after_utc)
-    builder = x509.CertificateBuilder(model.subject, model.subject, key.public_key(), 1, *validity)
+    """Return a server's TLS context for 127.0.0.1, and write the certificate of its CA to `ca_file`.
+
+    As on older EKS clusters, neither certificate has a key identifier.
+    """
+    ca_key, key = (ec.generate_private_key(ec.SECP256R1()) for _ in range(2))
+    issuer, subject = (x509.Name.from_rfc4514_string(f"CN={name}") for name in ("authority", "server"))
+    validity = datetime.now(UTC) - timedelta(days=1), datetime.now(UTC) + timedelta(days=1)
+    authority = x509.CertificateBuilder(issuer, issuer, ca_key.public_key(), 1, *validity)
+    authority = authority.add_extension(x509.BasicConstraints(ca=True, path_length=None), critical=True)
+    ca_file.write_bytes(authority.sign(ca_key, hashes.SHA256()).public_bytes(Encoding.PEM))
     names = x509.SubjectAlternativeName([x509.IPAddress(ipaddress.ip_address("127.0.0.1"))])
-    certificate = builder.add_extension(names, critical=False).sign(key, hashes.SHA384())
-    ca_file.write_bytes(certificate.public_bytes(Encoding.PEM))
-    ca_file.with_suffix(".key").write_text(keys.key_pem)
+    server = x509.CertificateBuilder(issuer, subject, key.public_key(), 2, *validity)
+    certificate = server.add_extension(names, critical=False).sign(ca_key, hashes.SHA256()).public_bytes(Encoding.PEM)
+    server_file = ca_file.with_name("server.pem")
+    server_file.write_bytes(certificate + key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()))
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(ca_file, ca_file.with_suffix(".key"))
+    context.load_cert_chain(server_file)
     return context
 
 
+@asynccontextmanager
+async def https_server(ca_file, *routes):
+    """Serve `routes` on 127.0.0.1, and yield the port."""
+    application = web.Application()
+    application.add_routes(routes)
+    runner = web.AppRunner(application)
+    await runner.setup()
+    try:
+        await web.TCPSite(runner, "127.0.0.1", 0, ssl_context=loopback_tls(ca_file)).start()
+        yield runner.addresses[0][1]
+    finally:
+        await runner.cleanup()
+
+
+@pytest.fixture
+def strict_python(monkeypatch):
+    """Make default TLS contexts as strict as those of Python 3.13."""
+    create = ssl.create_default_context
+
+    def create_strict(**options):
+        context = create(**options)
+        context.verify_flags |= ssl.VERIFY_X509_STRICT
+        return context
+
+    monkeypatch.setattr(ssl, "create_default_context", create_strict)
+
+
+@pytest.mark.usefixtures("strict_python")
 async def test_agent_behind_a_proxy_is_read_only_if_the_proxy_is_trusted(tmp_path):
     async def proxy(reader, writer):
         await reader.readuntil(b"\r\n\r\n")
@@ -351,6 +461,7 @@ async def test_agent_behind_a_proxy_is_read_only_if_the_proxy_is_trusted(tmp_pat
             await following.from_agent(f"{url}/service_cert.pem")()
 
 
+@pytest.mark.usefixtures("strict_python")
 async def test_config_map_is_read_with_the_example_role_and_the_current_token(tmp_path, monkeypatch):
     _, role, _ = yaml.safe_load_all((EXAMPLES / "certificate-reader.yaml").read_text())
     [rule] = role["rules"]
@@ -362,21 +473,15 @@ async def test_config_map_is_read_with_the_example_role_and_the_current_token(tm
     async def get(request):
         return web.json_response(config_map, status=200 if request.headers["Authorization"] == "Bearer new" else 401)
 
-    application = web.Application()
-    application.router.add_get(f"/api/v1/namespaces/shop/{rule['resources'][0]}/{rule['resourceNames'][0]}", get)
-    runner = web.AppRunner(application)
-    await runner.setup()
-    try:
-        await web.TCPSite(runner, "127.0.0.1", 0, ssl_context=loopback_tls(tmp_path / "ca.crt")).start()
+    path = f"/api/v1/namespaces/shop/{rule['resources'][0]}/{rule['resourceNames'][0]}"
+    async with https_server(tmp_path / "ca.crt", web.get(path, get)) as port:
         (tmp_path / "namespace").write_text("shop")
         (tmp_path / "token").write_text("expired")
         monkeypatch.setattr(following, "SERVICE_ACCOUNT", tmp_path)
         monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "127.0.0.1")
-        monkeypatch.setenv("KUBERNETES_SERVICE_PORT", str(runner.addresses[0][1]))
+        monkeypatch.setenv("KUBERNETES_SERVICE_PORT", str(port))
         fetch = following.from_config_map("bank")
         with pytest.raises(ValueError, match="401"):
             await fetch()
         (tmp_path / "token").write_text("new\n")
         assert await fetch() == current
-    finally:
-        await runner.cleanup()

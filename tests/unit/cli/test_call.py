@@ -99,6 +99,12 @@ async def test_unconfirmed_write_fails_and_is_not_repeated(server, responses, co
     assert [one.method for one in node.requests].count("POST") == 1
 
 
+@pytest.mark.parametrize("response", [None, Response(504)])
+async def test_unanswered_write_is_reported_as_one_that_can_still_run(server, capsys, response):
+    await call(await server(response))
+    assert "may still run later" in " ".join(capsys.readouterr().err.split())
+
+
 async def test_redirect_to_another_service_scheme_or_path_gets_no_request(server):
     other = await server(WRITTEN, identity="other")
     assert await call(await server(redirect(other))) == Exit.UNSAFE

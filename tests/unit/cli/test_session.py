@@ -35,3 +35,4 @@ async def test_a_timeout_is_not_reported_as_a_refusal(status: int, code: str, ex
     assert failed.value.code is exit_code
     assert str(failed.value) == wording
     assert ("maxBodySize" in failed.value.fix) == (status == 413)
+    assert ("may also apply it later" in failed.value.fix) == (status == 504)

@@ -26,7 +26,7 @@ from ccf_operator.cli.arguments.user_options import UserOptions
 from ccf_operator.cli.cluster.connectivity import Route, routes
 from ccf_operator.cli.cluster.network import load
 from ccf_operator.cli.connections.user_requests import (
-    CHECK_FIRST,
+    MAY_STILL_RUN,
     UserRequest,
     send_to_network,
     send_to_url,
@@ -180,7 +180,7 @@ def _print_body(body: bytes) -> None:
 def _require_success(response: httpx.Response) -> None:
     if response.is_success:
         return
-    fix = CHECK_FIRST if response.is_server_error else "Check the request and the body of the response."
+    fix = MAY_STILL_RUN if response.is_server_error else "Check the request and the body of the response."
     if response.status_code == httpx.codes.UNAUTHORIZED:
         fix = "Specify a valid user that the members have added, with --user or with --user-cert and --user-key."
     raise Failure(Exit.REFUSED, f"The service responded with {response.status_code} {response.reason_phrase}.", fix)

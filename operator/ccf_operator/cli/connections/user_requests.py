@@ -39,7 +39,10 @@ from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.connection import parse_url
 from ccf_operator.model.names import CLIENT_PORT
 
-CHECK_FIRST = "The request may have taken effect. Check that before you send it again."
+MAY_STILL_RUN = (
+    "The request may have taken effect, or may still run later, even if a read does not show it. Repeat a write only "
+    "if your application ignores duplicates. See docs/operate/write-a-client.md."
+)
 _CONNECT_TIMEOUT = 5.0
 _NO_CHECK_TIME = 0x200000
 """OpenSSL's X509_V_FLAG_NO_CHECK_TIME, for which the ssl module has no name."""
@@ -172,7 +175,7 @@ async def _send(url: str, routes: list[Route], context: ssl.SSLContext, request:
         async with aclosing(ProvenConnection(stream)) as connection, asyncio.timeout(request.timeout):
             return await connection.send(message, limits.APPLICATION_BODY)
     except (OSError, httpcore.NetworkError, httpcore.ProtocolError, limits.LimitExceeded) as error:
-        raise Failure(Exit.UNREACHABLE, f"The node sent no usable response: {why(error)}", CHECK_FIRST) from error
+        raise Failure(Exit.UNREACHABLE, f"The node sent no usable response: {why(error)}", MAY_STILL_RUN) from error
 
 
 def _not_run(cause: str, fix: str) -> Failure:

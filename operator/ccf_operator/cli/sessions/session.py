@@ -30,6 +30,10 @@ from ccf_operator.member.findings import POLICY_CHECKS
 from ccf_operator.model.identity import BadCertificate
 
 COMMIT_TIMEOUT = 30.0
+_SAFE_REPEATS = (
+    "You can repeat 'vote', 'trust', 'open' and 'submit-share'. Another command can create a second proposal, so "
+    "repeat it only if its actions are safe to apply twice."
+)
 
 T = TypeVar("T")
 
@@ -143,8 +147,7 @@ class Session:
             raise Failure(
                 Exit.REFUSED,
                 f"CCF accepted the message but did not commit it: {error}",
-                "Check the network, then run the same command again. Nothing is applied twice. To check the network, "
-                f"run: {self.access.status_command}",
+                f"{_SAFE_REPEATS} First, check the network: {self.access.status_command}",
             ) from error
 
     def now(self) -> int:
@@ -204,7 +207,8 @@ def _failure(error: GovernanceError, access: Access) -> Failure:
         return Failure(
             Exit.UNREACHABLE,
             f"The primary did not respond in time, but it may have applied the message: {error}",
-            "Run the same command again only if the message was not applied. To check, run:\n  "
+            f"The primary may also apply it later, so a check cannot prove that it failed. {_SAFE_REPEATS} "
+            "To see the current state, run:\n  "
             f"{access.command('proposals')}\n  {access.status_command}",
         )
     return Failure(Exit.REFUSED, f"CCF refused the request: {error}", _advice(error.refusal, access))

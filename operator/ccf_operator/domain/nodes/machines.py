@@ -52,6 +52,17 @@ def is_machine_available(machines: Mapping[str, MachineView] | None, machine: st
     return found is not None and found.ready and not found.out_of_service
 
 
+def is_machine_gone(machines: Mapping[str, MachineView] | None, machine: str) -> bool:
+    """Return whether a Kubernetes node is known to be deleted, being deleted or out of service.
+
+    This is no proof that its processes have stopped.
+    """
+    if machines is None:
+        return False
+    found = machines.get(machine)
+    return found is None or found.deleting or found.out_of_service
+
+
 def is_cordoned(machines: Mapping[str, MachineView] | None, machine: str) -> bool:
     """Return whether a Kubernetes node accepts no new pods because it is being drained or soon will be."""
     found = (machines or {}).get(machine)

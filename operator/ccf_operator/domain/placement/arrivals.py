@@ -8,7 +8,8 @@ could keep a pod from running is therefore tentative. If it fails, the next join
 after that takes any place that the spec allows.
 
 Nor can it see whether an autoscaler would add a Kubernetes node. Outside a recovery, the first try therefore asks for
-the zone that restores the spread even if no Kubernetes node is free there.
+the zone that restores the spread even if no Kubernetes node is free there. Karpenter follows that preference, and the
+Cluster Autoscaler ignores it.
 """
 
 from __future__ import annotations

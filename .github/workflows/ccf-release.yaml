@@ -30,14 +30,20 @@ jobs:
           cache: false
       - name: Build the example image from CCF's published package
         env:
-          BASE: ${{ vars.CCF_BASE_IMAGE }}
+          BASE: ${{ vars.CCF_BASE_IMAGE }} # Optional. It overrides the image that the release names.
           RELEASE: ${{ inputs.version }}
         run: |
-          options=(--build-arg "BASE=${BASE:?Set the repository variable CCF_BASE_IMAGE.}")
-          if [ -n "$RELEASE" ]; then
-            options+=(--build-arg "CCF_VERSION=$RELEASE")
+          default_of() { sed -n "s/^ARG $1=//p" examples/ccf-image/Dockerfile; }
+          RELEASE=${RELEASE:-$(default_of CCF_VERSION)}
+          if [ -z "$BASE" ]; then
+            manifest="$(default_of CCF_RELEASES)/ccf-$RELEASE/reproduce.json"
+            BASE=$(curl --fail --silent --show-error --location "$manifest" | jq -r '.build_container_image // empty') || BASE=
           fi
-          docker build "${options[@]}" --tag ccf-app:released examples/ccf-image
+          if [ -z "$BASE" ]; then
+            echo "::error::Cannot read the base image from $manifest. Check the version, or set the repository variable CCF_BASE_IMAGE."
+            exit 1
+          fi
+          docker build --build-arg "BASE=$BASE" --build-arg "CCF_VERSION=$RELEASE" --tag ccf-app:released examples/ccf-image
           docker run --rm --read-only ccf-app:released --version | tee --append "$GITHUB_STEP_SUMMARY"
           docker save --output "$RUNNER_TEMP/ccf.tar" ccf-app:released
         shell: bash # This sets pipefail.

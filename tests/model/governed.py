@@ -27,7 +27,8 @@ def may_give_up(history: History, pod: Pod) -> bool:
     process = pod.process
     is_silent = not history.responds_to_operator(pod)
     has_known_disk_fault = process.waits_for_disk and pod.has_sync_container
-    is_at_fault = process.frozen or process.rejects_entries or (is_silent and not has_known_disk_fault)
+    accepts_no_entries = process.rejects_entries or len(process.log) >= process.gets
+    is_at_fault = process.frozen or accepts_no_entries or (is_silent and not has_known_disk_fault)
     return is_at_fault or pod.name in history.spec.rollout.replace
 
 

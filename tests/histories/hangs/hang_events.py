@@ -96,6 +96,11 @@ def _hang_newest(history, pick, how):
     list(HANGS.values())[pick % len(HANGS)](history, -1, 7)
 
 
+def _stall_joiners(history, pick, how):
+    """The next one to three joiners acknowledge a few entries, and then accept no more."""
+    history.ccf.next_joiners_get = [1 + pick % 3] * (1 + how % 3)
+
+
 def _run_until(has_happened):
     """Run until a short-lived state, and up to two reconciles longer, so that the next event meets that state."""
 
@@ -186,6 +191,7 @@ _HANDLERS = {
     "miss answer": _miss_answer,
     "flap": _flap,
     "hang newest": _hang_newest,
+    "stall joiners": _stall_joiners,
     "cut all off": _cut_all_off,
     "declare majority lost": _declare_majority_lost,
 }

@@ -86,6 +86,12 @@ def _stalled_recovery(setup: Setup) -> tuple[Setup, list[tuple[str, ...]]]:
     return replace(setup, durability="Periodic"), plot
 
 
+def _stalled_joiners() -> list[tuple[str, ...]]:
+    """Return a plot in which the joiners of a rollout or of a repair stall while they catch up."""
+    meanwhile = ("run", "miss answer", "end hangs", "hang newest", "exit")
+    return [("write",), ("stall joiners",), ("new image", "new image", "exit"), ("run",), meanwhile, ("run",)]
+
+
 def _disk_trouble(random: Random, setup: Setup) -> tuple[Setup, list[tuple[str, ...]]]:
     """Return a setup and a plot in which a node responds although its disk hangs or is slow."""
     disk, crashes = ("hang disk", "hang disk", "hang disk", "slow sync"), [("exit",)] * (setup.nodes // 2)
@@ -123,6 +129,8 @@ def script_of(seed: int) -> Script:
         setup = replace(setup, version=_RELEASE)
     if seed % 10 == 1:
         plot = _interrupted_recovery(random, setup.nodes)
+    if seed % 20 in (8, 19):
+        plot = _stalled_joiners()
     if random.random() < 0.25:
         plot += [("run",), *_random_plot(random, setup.nodes)]
     for _ in range(random.randrange(4)):

@@ -29,6 +29,10 @@ def test_hung_node_gets_no_clients_back_when_it_is_the_last_that_counts_as_servi
     [
         (("hang",), "unresponsive node removed without a request"),
         (("hang", ("watch closely", 0, 2)), "traffic removed before the poll timed out"),
+        (
+            ("stall joiners", "exit", ("run", 0, 5)),
+            "reconcile while a stalled joiner is replaced without a request",
+        ),
         (("hang disk", "exit"), "timed fencing, then a winner without a further fault"),
         (
             ("isolate host", "until removal", "exit", "exit", "until attempt", "end hangs"),

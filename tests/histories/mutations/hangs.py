@@ -29,6 +29,10 @@ def _ignores_nodes_with_stuck_syncs(context: Any, observed: ServiceView) -> Any:
     return updated_stuck_quorum(context, replace(observed, answers=answers))
 
 
+def _stalled_joiner(name: str, **parameters: Any) -> UnitTest:
+    return UnitTest("histories.hangs.test_stalled_joiners", name, parameters)
+
+
 def _traffic(name: str, **parameters: Any) -> UnitTest:
     return UnitTest("histories.hangs.test_hung_traffic", name, parameters)
 
@@ -88,6 +92,34 @@ MUTATIONS = (
         "domain.rollout.unhealthy_nodes.tolerated_absence",
         lambda *_: timedelta(minutes=5),
         UnitTest("histories.hangs.test_hung_nodes", "test_joiner_that_loads_a_snapshot_for_long_is_kept"),
+    ),
+    Mutation(
+        38,
+        "a joiner that rejects entries counts as loading a snapshot",
+        "domain.rollout.unhealthy_nodes.is_stalled_joiner",
+        lambda _record: False,
+        _stalled_joiner("test_rollout_finishes_after_one_joiner_stalls"),
+    ),
+    Mutation(
+        38,
+        "a silent joiner counts as stalled",
+        "domain.rollout.unhealthy_nodes.is_stalled_joiner",
+        lambda _record: True,
+        UnitTest("histories.hangs.test_hung_nodes", "test_joiner_that_loads_a_snapshot_for_long_is_kept"),
+    ),
+    Mutation(
+        38,
+        "a rollout whose joiners always stall is tried forever",
+        "domain.rollout.unhealthy_nodes.has_rollout_failed_repeatedly",
+        lambda *_: False,
+        _stalled_joiner("test_rollout_whose_joiners_always_stall_keeps_the_third"),
+    ),
+    Mutation(
+        38,
+        "a missed answer cancels the replacement of a stalled joiner",
+        "domain.quorum.absence.is_still_rejecting",
+        lambda *_: False,
+        _stalled_joiner("test_replacement_of_a_stalled_joiner_outlasts_a_missed_answer"),
     ),
     Mutation(
         38,

@@ -81,6 +81,7 @@ class HangInvariants(Invariants):
         self._working_nodes_do_not_count_as_absent(history)
         self._replacements_stay_during_a_vote(history)
         self._waiting_for_a_host_is_no_failure(history)
+        self._count_stalled_joiners(history)
         super().check_written(history)
 
     # Timed fencing
@@ -162,6 +163,13 @@ class HangInvariants(Invariants):
                 history.counts["joiner recreated while it waits for a host"] += 1
                 if status.join_failures is not None and status.join_failures.node == record.name:
                     raise Violation(f"{record.name} counts as a failure, although it only waits for a host")
+
+    def _count_stalled_joiners(self, history) -> None:
+        rollout = history.status.rollout
+        replaced = set(rollout.unhealthy_nodes if rollout is not None else ()) - set(history.spec.rollout.replace)
+        for record in history.status.live_nodes():
+            if record.name in replaced and record.joined_at is None and record.absence is not None:
+                history.counts["reconcile while a stalled joiner is replaced without a request"] += 1
 
     # Traffic
 

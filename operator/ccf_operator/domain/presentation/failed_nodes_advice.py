@@ -37,6 +37,8 @@ _KEPT = {
     Kept.NEVER_CAUGHT_UP: "The operator keeps the node, because it has never caught up and may be loading a snapshot.",
     Kept.REPLACEMENT_FAILED: "The node has only just replaced another failed node, so the operator keeps it for a day. "
     "Look for a common cause first.",
+    Kept.ROLLOUT_KEEPS_FAILING: "The operator keeps the node, because this rollout has already replaced several failed "
+    "nodes. Look for a common cause first, such as the new image.",
 }
 
 

@@ -40,6 +40,8 @@ def _cause(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) 
     answers = context.answers(record)
     if answers is None or answers.consensus is None or answers.network is None:
         is_confirmed = is_lost(ack) or is_behind(context, observed, record.node_id)
+        if is_confirmed and is_still_rejecting(observed, record):
+            return AbsenceCause.REJECTS_ENTRIES
         return cause_of_silence(context, record) if is_confirmed else None
     if not follows_primary(observed, record):
         is_heard = replies_to_primary(observed, record)
@@ -51,6 +53,12 @@ def _cause(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) 
     pod = context.pod(record)
     # A rollout replaces a disrupted pod without a wait.
     return AbsenceCause.TERMINATING if pod is not None and pod.deleting and not pod.disruption else None
+
+
+def is_still_rejecting(observed: ServiceView, record: NodeRecord) -> bool:
+    """Return whether a node that rejected entries still replies to the primary, even if the operator misses it."""
+    was_rejecting = record.absence is not None and record.absence.cause is AbsenceCause.REJECTS_ENTRIES
+    return was_rejecting and replies_to_primary(observed, record)
 
 
 def cause_of_lost_contact(context: ReadOnlyContext, record: NodeRecord) -> AbsenceCause:

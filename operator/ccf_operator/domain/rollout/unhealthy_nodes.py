@@ -6,7 +6,8 @@ from collections.abc import Iterator
 from datetime import datetime, timedelta
 from enum import Enum, auto
 
-from ccf_operator.api.node_status import NodeRecord, Unhealthy, UnhealthyReason
+from ccf_operator.api.node_status import AbsenceCause, NodeRecord, Unhealthy, UnhealthyReason
+from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import ReadOnlyContext
@@ -29,6 +30,9 @@ ABSENT_REPLACED_AFTER = Duration("5m")
 PROVEN_AFTER = timedelta(hours=1)
 """How long a replacement must have worked for its own absence to count as a new fault."""
 
+MOST_EARLIER_REPLACEMENTS = 2
+"""After a rollout has replaced this many unhealthy nodes, the timer replaces no stalled joiner in that rollout."""
+
 
 class Kept(Enum):
     """Why no timer replaces an absent node."""
@@ -38,6 +42,8 @@ class Kept(Enum):
     """A node that loads a large snapshot looks like one that hangs."""
     REPLACEMENT_FAILED = auto()
     """The node failed soon after it replaced another failed node, so the cause is probably elsewhere."""
+    ROLLOUT_KEEPS_FAILING = auto()
+    """The node is a stalled joiner of a rollout that has already replaced several unhealthy nodes."""
 
 
 def judge_health(context: ReadOnlyContext, observed: ServiceView) -> Iterator[tuple[NodeRecord, Unhealthy | None]]:
@@ -107,11 +113,36 @@ def tolerated_absence(context: ReadOnlyContext, record: NodeRecord) -> Duration 
     wait = context.spec.rollout.replace_unresponsive_after
     if wait is not None and not wait:
         return Kept.TURNED_OFF
-    if record.joined_at is None:
+    if record.joined_at is None and not is_stalled_joiner(record):
         return Kept.NEVER_CAUGHT_UP
-    if record.absence.since - record.joined_at < PROVEN_AFTER and is_recent_replacement(context, record):
+    is_proven = record.joined_at is not None and record.absence.since - record.joined_at >= PROVEN_AFTER
+    if not is_proven and is_recent_replacement(context, record):
         return Kept.REPLACEMENT_FAILED
+    if record.joined_at is None and has_rollout_failed_repeatedly(context.status, record):
+        return Kept.ROLLOUT_KEEPS_FAILING
     return wait or ABSENT_REPLACED_AFTER
+
+
+def is_stalled_joiner(record: NodeRecord) -> bool:
+    """Return whether a node that has never caught up has acknowledged entries, and now replies without following.
+
+    A node acknowledges nothing until it has loaded its snapshot. While it copies a ledger, each new acknowledgement
+    restarts the wait.
+    """
+    is_rejecting = record.absence is not None and record.absence.cause is AbsenceCause.REJECTS_ENTRIES
+    return record.joined_at is None and is_rejecting
+
+
+def has_rollout_failed_repeatedly(status: NetworkStatus, record: NodeRecord) -> bool:
+    """Return whether the current rollout has replaced `MOST_EARLIER_REPLACEMENTS` unhealthy nodes before this one.
+
+    The replacement of a stalled joiner can have the previous revision. It then works, and the rollout starts another
+    joiner. Without this limit, a revision whose nodes always stall would be tried forever.
+    """
+    rollout = status.rollout
+    if rollout is None or rollout.phase is RolloutPhase.COMPLETE or record.name in rollout.unhealthy_nodes:
+        return False
+    return len(rollout.unhealthy_nodes) >= MOST_EARLIER_REPLACEMENTS
 
 
 def is_absent_for_long(context: ReadOnlyContext, record: NodeRecord) -> bool:

@@ -18,6 +18,7 @@ from model.ccf_model import OPEN, RECOVERING, WAITING, Process, service_of, stat
 from model.consortium import MEMBER
 from model.history import History, Violation
 from model.kubernetes_model import Pod
+from simulator.versions import Behaviour
 
 OPENING_ACTION = "transition_service_to_open"
 
@@ -26,9 +27,10 @@ def may_give_up(history: History, pod: Pod) -> bool:
     """Return whether a node is listed for replacement, or has a fault that looks like one of its process."""
     process = pod.process
     is_silent = not history.responds_to_operator(pod)
-    has_known_disk_fault = process.waits_for_disk and pod.has_sync_container
+    is_disk_suspect = pod.has_sync_container or not process.has(Behaviour.LEDGER_WRITTEN_BY_TASK)
+    has_evident_disk_fault = process.waits_for_disk and is_disk_suspect
     accepts_no_entries = process.rejects_entries or len(process.log) >= process.gets
-    is_at_fault = process.frozen or accepts_no_entries or (is_silent and not has_known_disk_fault)
+    is_at_fault = process.frozen or accepts_no_entries or (is_silent and not has_evident_disk_fault)
     return is_at_fault or pod.name in history.spec.rollout.replace
 
 

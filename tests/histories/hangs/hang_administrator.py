@@ -171,6 +171,9 @@ def _request_replacement(history: HangHistory, advice: str) -> bool:
     before = history.spec.rollout.replace
     named = " ".join(re.findall(r"kubectl ccf replace bank (.+) -n ", advice)).split()
     new = [name for name in named if name not in before]
+    if "the storage works" in advice:
+        new = [name for name in new if not history.cluster.claims[history.status.node(name).volume].hangs]
+        history.counts["administrator rules out a hung disk"] += bool(new)
     history.roll_out(replace=[*before, *new])
     return bool(new)
 

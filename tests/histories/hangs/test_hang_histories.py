@@ -61,6 +61,12 @@ def test_history_counts_no_failure_while_a_joiner_waits_for_a_host():
     assert history.counts["joiner recreated while it waits for a host"]
 
 
+def test_administrator_removes_a_hung_process_that_looks_like_a_hung_disk():
+    history, error = play(Script(Setup(spare_hosts=0), event_sequence("hang")))
+    assert error is None
+    assert history.counts["administrator rules out a hung disk"]
+
+
 def test_histories_reach_a_timed_fencing_while_every_running_node_responds():
     events = event_sequence(("hang disk", 1, 0), ("exit", 0, 0))
     history, error = play(Script(Setup(durability="Periodic", version="7.0.24"), events))
@@ -75,6 +81,7 @@ _REGRESSIONS = {
         patience=2,
     ),
     "cut_off_without_spare_host": Script(Setup(spare_hosts=0), event_sequence("cut off", ("run", 0, 7))),
+    "silent_hung_disk_without_spare_host": Script(Setup(spare_hosts=0), event_sequence("hang disk", ("run", 0, 7))),
     "loser_on_hung_disk": Script(Setup(spare_hosts=0), event_sequence("hang disk", "hang disk"), patience=2),
     "recovered_node_on_dead_host": Script(
         Setup(), event_sequence(("hang disk", 5, 3), ("reboot", 30, 1), ("run", 0, 1), ("dead host", 17, 0)), patience=2

@@ -27,8 +27,8 @@ FAULTS = {
 MISSED = {"primary": (0, 0), "backup": (1, 1), "joiner": (3, 1), "node table": (0, 2), "proposals": (0, 3)}
 
 
-def with_fault(fault, **setup):
-    history = network(Setup(durability="Periodic", agents=False, fences=False, **setup))
+def with_fault(fault, durability="Periodic", **setup):
+    history = network(Setup(durability=durability, agents=False, fences=False, **setup))
     node = backups(history)[0]
     FAULTS[fault](history, node)
     history.write()
@@ -49,9 +49,18 @@ def assert_replaced(history, node):
 # Three hosts without a spare
 
 
-@pytest.mark.parametrize("fault", ["hung disk", "cut off", "one-way loss"])
-def test_node_whose_process_is_not_at_fault_restores_the_quorum_after_a_crash(fault):
-    history, node = with_fault(fault, spare_hosts=0)
+@pytest.mark.parametrize(
+    ("fault", "durability", "version"),
+    [
+        ("hung disk", "Periodic", None),
+        ("hung disk", "Synchronous", None),
+        ("hung disk", "Synchronous", "7.0.18"),
+        ("cut off", "Periodic", None),
+        ("one-way loss", "Periodic", None),
+    ],
+)
+def test_node_whose_process_is_not_at_fault_restores_the_quorum_after_a_crash(fault, durability, version):
+    history, node = with_fault(fault, durability, version=version, spare_hosts=0)
     history.kill(primary(history).pod)
     history.run(30)
     apply_hang_events(history, event_sequence("end hangs"))
@@ -75,6 +84,29 @@ def test_status_asks_for_a_host_if_the_process_is_not_at_fault(operator_member):
 @pytest.mark.parametrize("fault", ["hung process", "rejects entries"])
 def test_node_whose_process_is_at_fault_leaves_first(fault):
     assert_replaced(*with_fault(fault, spare_hosts=0))
+
+
+@pytest.mark.parametrize(("fault", "version"), [("hung process", "7.0.24"), ("rejects entries", "7.0.18")])
+def test_node_without_a_sync_container_leaves_first_if_no_hung_disk_looks_like_its_fault(fault, version):
+    assert_replaced(*with_fault(fault, "Synchronous", version=version, spare_hosts=0))
+
+
+@pytest.mark.parametrize("operator_member", [True, False])
+def test_advised_command_replaces_a_hung_process_that_looks_like_a_hung_disk(operator_member):
+    setup = {"version": "7.0.18", "spare_hosts": 0, "operator_member": operator_member}
+    history, node = with_fault("hung process", "Synchronous", **setup)
+    assert node.node_id in primary(history).nodes()
+    assert history.requires_action(ActionKind.REMOVE_OBSTACLE)
+    assert f"replace bank {node.pod}" in history.status.next_step
+    history.roll_out(replace=[node.pod])
+    history.run(30)
+    if not operator_member:
+        assert f"delete pod {node.pod}" in history.status.next_step
+        history.delete_by_hand(node.pod)
+    history.run(90)
+    history.trust_and_remove()
+    history.run(30)
+    assert_replaced(history, node)
 
 
 def test_node_leaves_first_on_request():
@@ -211,7 +243,7 @@ def test_members_vote_once_for_a_replacement_that_has_waited_for_a_host():
 
 
 def test_proposal_to_leave_first_outlasts_the_recreation_of_the_joiner():
-    history = network(Setup(spare_hosts=0, fences=False))
+    history = network(Setup(spare_hosts=0, fences=False, version="7.0.24"))
     history.alone = False
     backups(history)[0].frozen = True
     history.run(180)

@@ -251,8 +251,8 @@ def test_joiner_that_loads_a_snapshot_for_long_is_kept():
 
 
 def test_failed_node_leaves_first_if_only_its_host_has_room():
-    history, node = with_fault(history=production_network("abc"))
-    run_for(history, 480)
+    history, node = with_fault(history=hang_history.network(hang_history.Setup(spare_hosts=0, version="7.0.24")))
+    run_for(history, 240)
     assert_replaced(history, node)
 
 
@@ -274,7 +274,8 @@ def test_replacement_is_kept_when_the_failed_node_frees_its_host():
 
 def test_status_names_the_node_that_cannot_exit_and_occupies_the_only_host():
     history, node = with_fault("hung disk", production_network("abc"))
-    run_for(history, 480)
+    history.roll_out(replace=[node.pod])
+    run_for(history, 240)
     assert history.status.required_action.targets == [node.pod]
     history.cluster.add_host("a")
     run_for(history, 120)

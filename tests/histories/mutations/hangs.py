@@ -155,6 +155,17 @@ MUTATIONS = (
     ),
     Mutation(
         38,
+        "a silence that a hung disk can explain points to the process",
+        "domain.rollout.failed_nodes.may_hide_hung_disk",
+        lambda *_: False,
+        UnitTest(
+            "histories.hangs.test_hang_histories",
+            "test_history_that_once_failed_heals_or_names_a_step_that_works",
+            {"name": "silent_hung_disk_without_spare_host"},
+        ),
+    ),
+    Mutation(
+        38,
         "one missed answer points to the process",
         "domain.rollout.failed_nodes.is_unresponsive",
         lambda record, _now: record.silence is not None,

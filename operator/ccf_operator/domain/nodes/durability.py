@@ -73,6 +73,12 @@ def may_respond_with_hung_disk(record: NodeRecord) -> bool:
     return version is None or supports(version, Capability.RESPONDS_WITH_HUNG_DISK)
 
 
+def is_silenced_by_hung_disk(record: NodeRecord) -> bool:
+    """Return whether a hung disk makes a node look like a hung process. That includes a node of an unknown version."""
+    version = version_or_none(record.ccf_version)
+    return version is None or not supports(version, Capability.RESPONDS_WITH_HUNG_DISK)
+
+
 def _failed(known: NodeDurability, message: str) -> NodeDurability:
     return NodeDurability(mode=known.mode, state=SyncState.FAILED, message=message)
 

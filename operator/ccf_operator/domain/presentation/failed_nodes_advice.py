@@ -27,7 +27,13 @@ from ccf_operator.domain.presentation.offers import commands_for
 from ccf_operator.domain.presentation.processor_advice import advise_on_refused_processor
 from ccf_operator.domain.quorum.node_verdict import has_failed, has_reliable_quorum
 from ccf_operator.domain.quorum.service import ServiceView, view_recorded_service
-from ccf_operator.domain.rollout.failed_nodes import is_due, joiner_without_room, may_stop_for_room, would_free_room
+from ccf_operator.domain.rollout.failed_nodes import (
+    is_due,
+    joiner_without_room,
+    may_hide_hung_disk,
+    may_stop_for_room,
+    would_free_room,
+)
 from ccf_operator.domain.rollout.unhealthy_nodes import Kept, tolerated_absence
 
 _ACTIONS = {AbsenceCause.HOST_DOWN: ActionKind.RELEASE_MACHINES, AbsenceCause.DISCONNECTED: ActionKind.FIX_NETWORK}
@@ -137,17 +143,32 @@ def advise_on_room(context: ReadOnlyContext) -> Message | None:
     if is_stuck_terminating(context, record):
         return for_person(ActionKind.RELEASE_MACHINES, add, restart_machines([record]), targets=[record.name])
     if not may_stop_for_room(context, record):
-        keep = Step(
-            f"Do not stop node {record.name} to make room. A new process on its Kubernetes node may have the same "
-            "fault, and the node can still restore a quorum if it returns."
+        return for_person(
+            ActionKind.REMOVE_OBSTACLE, add, *_keep_occupant(context, record), targets=[f"Pod {joiner.name}"]
         )
-        return for_person(ActionKind.REMOVE_OBSTACLE, add, keep, targets=[f"Pod {joiner.name}"])
     observed = view_recorded_service(context)
     if observed.foreign_followers or not has_reliable_quorum(context, observed):
         return None  # The replies of a foreign node can be rejections.
     delete = offers.delete_pods(context, [record.name])
     stop = Step(f"Alternatively, stop node {record.name} to make room. The other nodes form a quorum:", delete)
     return for_person(ActionKind.END_NODES, add, stop, targets=[record.name], command=delete.command)
+
+
+def _keep_occupant(context: ReadOnlyContext, record: NodeRecord) -> list[Step]:
+    """Explain why a failed node does not make room, and how to overrule that if only you can tell the cause."""
+    if not may_hide_hung_disk(context, record):
+        text = (
+            f"Do not stop node {record.name} to make room. A new process on its Kubernetes node may have the same "
+            "fault, and the node can still restore a quorum if it returns."
+        )
+        return [Step(text)]
+    check = Step(
+        f"The operator keeps node {record.name}, because it cannot tell a hung process from a hung disk. If the disk "
+        "returns, the node can still restore a quorum. Check the storage:",
+        commands_for(context).kubectl("describe", "pvc", record.volume),
+    )
+    text = f"If you cannot add a Kubernetes node and the storage works, remove node {record.name} to make room:"
+    return [check, Step(text, offers.replace_node(context, record.name))]
 
 
 def advise_on_silent_joiners(context: ReadOnlyContext) -> Message | None:

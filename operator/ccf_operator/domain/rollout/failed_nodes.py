@@ -15,6 +15,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import service_joiners
 from ccf_operator.domain.membership.known_to_primary import is_response_pending
 from ccf_operator.domain.membership.scaling import coming_joiners
+from ccf_operator.domain.nodes.durability import is_silenced_by_hung_disk
 from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.nodes.machines import accepts_pods
 from ccf_operator.domain.nodes.unresponsive import is_unresponsive
@@ -92,9 +93,20 @@ def is_process_at_fault(context: ReadOnlyContext, record: NodeRecord) -> bool:
     if record.absence is None or not _has_process_cause(record) or _is_disk_in_doubt(context, record):
         return False
     if record.absence.cause is AbsenceCause.HUNG:
-        return is_unresponsive(record, context.now)
+        return is_unresponsive(record, context.now) and not may_hide_hung_disk(context, record)
     stored = context.observation.status.node(record.name)
     return stored is not None and stored.absence is not None and stored.absence.cause is record.absence.cause
+
+
+def may_hide_hung_disk(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a node hangs, and neither its CCF version nor a `sync` container would reveal a hung disk."""
+    is_hung = record.absence is not None and record.absence.cause is AbsenceCause.HUNG
+    return is_hung and is_silenced_by_hung_disk(record) and not _runs_sync_container(context, record)
+
+
+def _runs_sync_container(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    pod = context.pod(record)
+    return pod is not None and pod.syncer is not None and pod.syncer.running
 
 
 def _has_process_cause(record: NodeRecord) -> bool:
@@ -103,8 +115,7 @@ def _has_process_cause(record: NodeRecord) -> bool:
 
 def _is_disk_in_doubt(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Return whether a node has a running `sync` container that does not report working syncs."""
-    pod = context.pod(record)
-    if pod is None or pod.syncer is None or not pod.syncer.running:
+    if not _runs_sync_container(context, record):
         return False
     report = context.observation.syncs.get(record.name)
     return report is None or report.is_overdue or report.problem is not None

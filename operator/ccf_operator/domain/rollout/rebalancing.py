@@ -29,6 +29,7 @@ from ccf_operator.domain.placement.topology import schedulable_hosts
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.rollout.drained_machines import REPLACEMENT_TIMEOUT, TRIES
 from ccf_operator.domain.rollout.revisions import nodes_to_replace
+from ccf_operator.domain.rollout.unhealthy_nodes import is_absent_for_long
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.spec_digests import pod_spec_digest, storage_digest
 from ccf_operator.model.backoff import Backoff
@@ -136,6 +137,8 @@ def _follow_move(
     staying = [record for record in members if record.name != move.node and record is not new]
     has_old_node_left = all(record.name != move.node for record in members)
     if has_old_node_left:
+        if new is not None and new.joined_at is None:
+            return follow_catching_up(context, placement, new)
         if new is not None and is_better_placed(context.observation, new, staying, move.domain):
             ended.failure = None
         return ended, []
@@ -150,6 +153,18 @@ def _follow_move(
     else:
         return ended, []  # The membership or the request has changed, which does not count as a failure.
     return (placement, []) if failure is None else _abandon(context, ended, failure)
+
+
+def follow_catching_up(
+    context: ReadOnlyContext, placement: PlacementStatus, new: NodeRecord
+) -> tuple[PlacementStatus, list[Event]]:
+    """Keep a move until its new node has caught up. If the node is replaced instead, the move has failed.
+
+    Otherwise, a replacement in the old place would start the same move again.
+    """
+    if not is_absent_for_long(context, new):
+        return placement, []
+    return _abandon(context, placement.model_copy(update={"move": None}), f"Node {new.name} did not catch up.")
 
 
 def _is_move_wanted(

@@ -3,9 +3,11 @@
 import pytest
 
 from ccf_operator.api.node_status import AbsenceCause
+from ccf_operator.model.durations import Duration
 from model.hang_history import WAIT, Setup, network
 from model.kubernetes_model import IMAGES
-from model.steps.running_service import backups, primary
+from model.steps.running_service import backups, primary, run_for
+from model.zones import opened_in_zones
 
 NEW_IMAGE = IMAGES[1]
 
@@ -99,3 +101,17 @@ def test_rollout_whose_joiners_always_stall_keeps_the_third():
     (kept,) = (record for record in history.status.live_nodes() if record.image == NEW_IMAGE)
     assert f"replace bank {kept.name}" in history.status.required_action.command
     assert "already replaced several failed nodes" in history.status.next_step
+
+
+def test_move_whose_new_node_stalls_is_not_repeated():
+    """The only Kubernetes node of the new zone is occupied, so the replacement returns to a crowded zone."""
+    history = opened_in_zones(3, "aabbc", "Preferred", "Required", without="c")
+    history.roll_out(replace_unresponsive_after=Duration("30s"))
+    history.ccf.next_joiners_get = [3, 10**6] * 10
+    before = history.status.counters.next_node
+    for machine in history.cluster.machines.values():
+        machine.exists = True
+    run_for(history, 240)
+    assert history.status.counters.next_node - before == 2
+    assert history.status.placement.failure.count == 1
+    assert history.status.ready_nodes == "3/3"

@@ -116,6 +116,13 @@ MUTATIONS = (
     ),
     Mutation(
         38,
+        "a move whose new node stalls is repeated forever",
+        "domain.rollout.rebalancing.follow_catching_up",
+        lambda _context, placement, _new: (placement.model_copy(update={"move": None}), []),
+        _stalled_joiner("test_move_whose_new_node_stalls_is_not_repeated"),
+    ),
+    Mutation(
+        38,
         "a missed answer cancels the replacement of a stalled joiner",
         "domain.quorum.absence.is_still_rejecting",
         lambda *_: False,

@@ -124,7 +124,7 @@ def tolerated_absence(context: ReadOnlyContext, record: NodeRecord) -> Duration 
 
 
 def is_stalled_joiner(record: NodeRecord) -> bool:
-    """Return whether a node that has never caught up has acknowledged entries, and now replies without following.
+    """Return whether a node has never caught up, and rejects entries. That cause requires an earlier acknowledgement.
 
     A node acknowledges nothing until it has loaded its snapshot. While it copies a ledger, each new acknowledgement
     restarts the wait.

@@ -12,6 +12,7 @@ from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.decision import Action, CCFRecoveryDecisionSpec
 from ccf_operator.api.endpoint_patterns import pattern_problems
 from ccf_operator.api.node_status import PodState, UnresponsiveCause
+from ccf_operator.api.pod_settings import Pods
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.rollout_status import RolloutPhase
@@ -64,7 +65,7 @@ from model.checks.status_invariants import (
     assert_status_is_actionable,
 )
 from model.consortium import ALICE, Consortium
-from model.kubernetes_model import IMAGE, IMAGES, PULLED, Kubernetes, Pod, Violation
+from model.kubernetes_model import IMAGE, IMAGES, PULLED, Kubernetes, Pod, Violation, requested_memory
 from model.signs_of_life import Rechecks, SignsOfLife, stop_and_name_as_advised
 from support.required_actions import node_ids_to_remove, nodes_to_trust
 
@@ -419,6 +420,7 @@ class History:
                     self.admission.record_creation(pod.uid)
                 if pod and (planned := spec_of_node(self.spec, INPUTS, pod.record, status.current_revision)):
                     pod.runtime_class = planned.pods.runtime_class_name
+                    pod.memory = requested_memory(planned)
                     pod.sidecars = {sidecar.name: ContainerView() for sidecar in planned.pods.sidecars}
             case fx.UngatePod(name, uid):
                 self.cluster.ungate(name, uid)
@@ -836,6 +838,18 @@ class History:
             self.spec = self.spec.model_copy(update={"rollout": rollout})
             self.generation += 1
 
+    def request_memory(self, quantity: str | None) -> None:
+        """Set the memory request of the nodes, or restore the default."""
+        resources = {"requests": {"memory": quantity}} if quantity else Pods().resources
+        self.spec = self.spec.model_copy(update={"pods": self.spec.pods.model_copy(update={"resources": resources})})
+        self.generation += 1
+
+    def correct_memory_request_as_advised(self) -> None:
+        """Remove a request that no host can satisfy, if the status advises correcting the spec."""
+        is_too_large = all(requested_memory(self.spec) > host.memory for host in self.cluster.machines.values())
+        if is_too_large and re.search(r"Correct the spec|correct spec\.pods", self.status.next_step):
+            self.request_memory(None)
+
     def resume_rollout_as_advised(self) -> None:
         """Resume the rollout if the status advises it, as an administrator does after finding the cause."""
         if "kubectl ccf rollout resume" in self.status.next_step:
@@ -865,6 +879,7 @@ class History:
             self.accept()
             self.submit_shares()
             self.trust_and_remove()
+            self.correct_memory_request_as_advised()
             self.resume_rollout_as_advised()
             self.replace_nodes_with_exited_sidecars()
             self.delete_pods_as_advised()

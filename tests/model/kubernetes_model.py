@@ -9,6 +9,7 @@ from datetime import datetime, timedelta
 
 from ccf_operator.api.durability import Durability
 from ccf_operator.api.node_status import Command, NodePlatform, NodeRecord, PodState
+from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.layout import STAGE
 from ccf_operator.contract.scrub_report import ScrubReport, dump_report
@@ -27,6 +28,7 @@ from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.domain.staging_pods import needs_staging_pod
 from ccf_operator.kube.parsing import pod_labels
 from ccf_operator.model import labels, names
+from ccf_operator.model.quantities import to_bytes
 from ccf_operator.model.txid import TxID
 from ccf_operator.render.pod import GRACE_SECONDS
 from model.ccf_model import (
@@ -56,12 +58,19 @@ STORAGE_CLASSES = ("standard", "fast")
 """The existing StorageClasses. The first is the default."""
 COPYING_RUNTIME = "kata-without-shared-fs"
 """A RuntimeClass that gives a pod a copy of its volume, so that the node's writes never reach the volume."""
+HOST_MEMORY = 32 * 2**30
+"""The most memory that a pod can request on an ordinary host, in bytes."""
 _EARLY_REPLIES = Version.parse("7.0.15")
 FIRST_UID = "0f1e2d3c-0000-0000-0000-000000000000"
 
 
 class Violation(AssertionError):
     """An invariant was violated."""
+
+
+def requested_memory(spec: CCFNetworkSpec) -> int:
+    """Return the memory that a node's pod requests, in bytes."""
+    return to_bytes(str(spec.pods.resources.get("requests", {}).get("memory", 0))) or 0
 
 
 @dataclass
@@ -80,6 +89,8 @@ class Machine:
     """Whether its pods remain after it was declared lost, because no controller has deleted them yet."""
     cached: list[Generation] = field(default_factory=list)
     """The generations that were written through its page cache since it booted."""
+    memory: int = HOST_MEMORY
+    """The most memory that one pod can request on it, in bytes."""
 
     @property
     def works(self) -> bool:
@@ -128,6 +139,8 @@ class Pod:
     image: str = ""
     platform: NodePlatform | None = NodePlatform.VIRTUAL
     runtime_class: str | None = None
+    memory: int = 0
+    """The memory that it requests, in bytes."""
     stuck: PodState | None = None
     """The state in which it is stuck."""
     has_lost_sandbox: bool = False
@@ -154,6 +167,10 @@ class Pod:
     killed_at: datetime | None = None
     """When the kubelet sends SIGKILL, because the process did not react to SIGTERM."""
     sidecars: dict[str, ContainerView] = field(default_factory=dict)
+
+    def fits(self, machine: Machine) -> bool:
+        """Return whether a host is large enough for the pod."""
+        return self.memory <= machine.memory
 
     @property
     def awaits_sidecar(self) -> bool:
@@ -571,11 +588,16 @@ class Kubernetes:
             and m.exists
             and not m.tainted
             and not m.cordoned
+            and pod.fits(m)
             and (claim.machine in (None, m.name) or self.has_shared_storage)
             and (m.name not in held or pod.labels.get(labels.ROLE) == labels.Role.CANDIDATE.value)
         ]
         if free:
             pod.machine = claim.machine = claim.machine if claim.machine in free else free[0]
+
+    def _why_unschedulable(self, pod: Pod) -> str:
+        is_too_large = any(machine.exists and not pod.fits(machine) for machine in self.machines.values())
+        return "Insufficient memory" if is_too_large else "no machine"
 
     def _sync(self, pod: Pod, machine: Machine, now: datetime) -> None:
         if pod.rejected is not None:
@@ -938,7 +960,7 @@ class Kubernetes:
             if started
             else (ContainerView() if pod.rejected else _stuck_stage(pod)),
             ccf=_ccf_view(pod),
-            unschedulable=None if pod.machine else "no machine",
+            unschedulable=None if pod.machine else self._why_unschedulable(pod),
             spec_digest=pod.record.spec_digest,
             revision=revision_of(pod.record),
             join_target=pod.record.join_target,

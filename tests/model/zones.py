@@ -89,6 +89,8 @@ class ZonedKubernetes(Kubernetes):
         )
 
     def _passes_filters(self, pod, terms, machine):
+        if not pod.fits(self.machines[machine]):
+            return False
         apart = terms["affinity"]["podAntiAffinity"].get(REQUIRED, ())
         if any(self._count(term, machine, terminating=True) for term in apart):
             return False

@@ -292,7 +292,8 @@ ADVICE: tuple[Advice, ...] = (
         ObstacleReason.UNSCHEDULABLE,
         "No Kubernetes node can run the pod. If its volume was last used on a Kubernetes node that may be down, the "
         "status names that node.",
-        "Provide what the scheduler reports as missing for pod {name}, for example by adding a Kubernetes node.",
+        "Provide what the scheduler reports as missing for pod {name}, for example by adding a Kubernetes node. If "
+        "the pod requires more than you can provide, correct spec.pods.",
     ),
     Advice(
         _SCHEDULER,
@@ -640,7 +641,8 @@ def step_for(obstacle: Obstacle, namespace: str) -> Step:
     if obstacle.reason == ObstacleReason.UNSCHEDULABLE and obstacle.culprit is not None:
         return Step(
             f"The volume of pod {obstacle.object_name} was last used on Kubernetes node {obstacle.culprit}. If that "
-            "node is down and can return, bring it back. Otherwise, provide what the scheduler reports as missing."
+            "node is down and can return, bring it back. Otherwise, provide what the scheduler reports as missing, "
+            "or correct spec.pods."
         )
     template = _BY_KIND.get((obstacle.source, obstacle.reason)) or _DEFAULT_ADVICE[obstacle.source]
     values = _placeholder_values(obstacle, namespace)

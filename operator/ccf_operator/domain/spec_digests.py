@@ -97,6 +97,15 @@ def _revision_fields(spec: CCFNetworkSpec) -> dict[str, Any]:
     return _without_parts(_node_fields(spec, _NON_POD_FIELDS | _NEW_POD_FIELDS), _FOR_THE_SCHEDULER)
 
 
+def pod_settings_digest(spec: CCFNetworkSpec) -> str:
+    """Return the digest of the settings of a revision that can decide which Kubernetes nodes can run its pods.
+
+    Any pod setting can, through admission or the affinity of other pods. The durability can add a container.
+    """
+    fields = _revision_fields(spec)
+    return digest([fields.get("pods"), fields.get("storage")])
+
+
 def revision_settings(spec: CCFNetworkSpec) -> str:
     """Return the settings that `revision_digest` covers, as JSON.
 

@@ -11,6 +11,7 @@ from datetime import datetime, timedelta
 from enum import Enum, auto
 
 from ccf_operator.api.node_status import Ended, NeverRan, NodeRecord, PodState, StopReason
+from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.status import JoinFailures, NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.failure_log import refused_attestation
@@ -21,6 +22,7 @@ from ccf_operator.domain.membership.known_to_primary import is_rolled_back
 from ccf_operator.domain.membership.trust_objections import is_target_gone
 from ccf_operator.domain.nodes.active_writers import found_active_writer
 from ccf_operator.domain.nodes.machines import is_cordoned, is_machine_available
+from ccf_operator.domain.nodes.new_pod_settings import replacements_use_new_pod_settings
 from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec, is_claim_unbound, matches_wanted_spec
 from ccf_operator.domain.nodes.pod_progress import (
     START_INTERRUPTED,
@@ -349,9 +351,17 @@ def _judge_overdue(context: ReadOnlyContext, record: NodeRecord) -> JoinerState:
 
 
 def is_spec_on_trial(context: ReadOnlyContext) -> bool:
-    """Return whether a joiner would be the extra node of a rollout that changes the revision or the storage class."""
+    """Return whether an unschedulable joiner counts against the change that a rollout makes (rule 23).
+
+    The extra node of a rollout counts against any change of the revision or the storage class. The replacement of a
+    missing node counts only against new pod settings, because otherwise the previous revision has no host either.
+    """
     rollout = context.status.rollout
-    if rollout is None or not rollout.is_progressing or not has_all_nodes(context):
+    if rollout is None or rollout.phase is RolloutPhase.COMPLETE or context.status.attempt is not None:
+        return False
+    if not has_all_nodes(context):  # A pause does not keep the new settings from replacements.
+        return rollout.failure is None and replacements_use_new_pod_settings(context)
+    if not rollout.is_progressing:
         return False
     return not rollout.previous.is_same(rollout.to) or rollout.from_storage_class is not None
 

@@ -10,6 +10,7 @@ from ccf_operator.api.rollout_status import FallbackReason, RolloutFailure
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import JoinFailures
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.nodes.new_pod_settings import replacements_use_new_pod_settings
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long
 from ccf_operator.domain.rollout.unverified_volumes import lost_writes
@@ -72,16 +73,18 @@ def _failures_to_join(context: ReadOnlyContext, since: datetime) -> tuple[str | 
 
     At least one failure must have happened after `since`. A new or resumed rollout therefore always tries one more
     joiner, because the cause of earlier failures may have been fixed.
+
+    A rollout starts no node of its own while one is missing, so replacements with its pod settings count too.
     """
-    failures, why = context.status.join_failures, describe_failure_to_join(context.status.join_failures, context.spec)
-    if (
-        failures is None
-        or why is None
-        or failures.last_at < since
-        or awaits_permission(context.status.join_failures, context.spec)
-    ):
+    failures = context.status.join_failures
+    if failures is None or failures.last_at < since:
         return None
-    return failures.node, why
+    tried = [context.spec, context.node_spec] if replacements_use_new_pod_settings(context) else [context.spec]
+    for spec in tried:
+        why = describe_failure_to_join(failures, spec)
+        if why is not None and not awaits_permission(failures, spec):
+            return failures.node, why
+    return None
 
 
 def _crash(context: ReadOnlyContext, since: datetime, trusted: Set[str]) -> tuple[str | None, str] | None:

@@ -9,10 +9,12 @@ from histories.service.events import Event, apply_events
 from histories.service.power_events import UNSYNCED
 from model.admission import Policy
 from model.cloud import try_to_drain
-from model.kubernetes_model import Violation
+from model.kubernetes_model import IMAGES, Violation
 from model.steps.running_service import run_for
 
 DAY = 86400
+TOO_MUCH_MEMORY = "64Gi"
+_LONGEST_BACKOFF = timedelta(minutes=5)
 
 
 def _host(history, pick):
@@ -169,6 +171,21 @@ def change_pod_settings(history, **settings):
     history.generation += 1
 
 
+def _request_too_much_memory(history, pick, how):
+    """No host can run the new pods. In half of the variants, the image changes too."""
+    history.request_memory(TOO_MUCH_MEMORY)
+    if how % 2:
+        history.correct_image(next(image for image in IMAGES if image != history.spec.image))
+
+
+def outlast_start_deadlines(history, count):
+    """Let `count` joiners in a row miss their start deadline, and wait for the backoff after each."""
+    for _ in range(count):
+        for wait in (history.spec.recovery.start_deadline, _LONGEST_BACKOFF):
+            history.pass_time(wait.total_seconds() + 1)
+            history.settle()
+
+
 def _retire_host(history, pick, how):
     """Drain a host and delete it. Only an autoscaler adds another."""
     host = _host(history, pick)
@@ -249,6 +266,8 @@ _HANDLERS = {
     **ON_DEMAND,
     "late primary after power cut": _outlive_power_cut,
     "approved loss": _approve_loss,
+    "unschedulable spec": _request_too_much_memory,
+    "start deadlines": lambda history, pick, how: outlast_start_deadlines(history, how % 4),
     "admission": _change_admission,
     "repair": lambda history, pick, how: repair(history, rounds=8, decides=True),
 }

@@ -11,6 +11,7 @@ from itertools import groupby
 from random import Random
 
 from ccf_operator.api.attempt_status import AttemptPhase
+from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.spec import Retention
 from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
 from ccf_operator.domain.volumes.scrub_reasons import MIN_INTERVAL
@@ -20,6 +21,7 @@ from histories.cloud.cloud_events import (
     admission_change,
     apply_cloud_events,
     change_pod_settings,
+    outlast_start_deadlines,
     repair,
 )
 from histories.seeded_search import search_seeds, shrink
@@ -203,6 +205,36 @@ def serves_clients_despite_admission(history, sequence):
     history.check_nothing_is_lost()
 
 
+def outlives_unschedulable_spec(history, sequence):
+    """Nobody corrects the spec until the network has all its nodes again, and has recovered from a quorum loss."""
+    *events, disaster = sequence
+    history.cluster.add_host("b")
+    apply_cloud_events(history, events)
+    for _ in range(12):
+        outlast_start_deadlines(history, 1)
+        if _has_stopped_with_all_nodes(history):
+            break
+    assert _has_stopped_with_all_nodes(history), history.status.message
+    apply_cloud_events(history, [disaster])
+    assert_reopens_unattended(history)
+    repair(history)
+    assert history.is_healthy(), history.status.message
+    history.check_nothing_is_lost()
+
+
+def _has_stopped_with_all_nodes(history):
+    rollout = history.status.rollout
+    return history.status.ready_nodes == "3/3" and rollout is not None and rollout.phase is RolloutPhase.STOPPED
+
+
+def _with_unschedulable_spec(random):
+    """One node fails before, during or after the rollout."""
+    events = _random_events(random, 1, ["unschedulable spec"])
+    events += _random_events(random, random.randrange(3), ("passes", "write", "start deadlines"))
+    fault = _random_events(random, 1, ("kill", "reclaim host", "stranded disk", "replace host", "unreported exit"))
+    return [*_scatter(random, fault, events), *_random_events(random, 1, ("crash", "reboot"))]
+
+
 KINDS = {
     recovers_unattended: lambda random: [
         *_random_events(random, random.randrange(5), _MAINTENANCE, _AGEING),
@@ -222,6 +254,7 @@ KINDS = {
         *_random_events(random, random.randrange(1, 4), ["admission"]),
         *_random_events(random, 1, ("crash", "reboot")),
     ],
+    outlives_unschedulable_spec: _with_unschedulable_spec,
 }
 
 
@@ -231,19 +264,22 @@ class Script:
     events: list[Event]
 
 
-def script_of(check, seed, *, with_admission=True):
+def script_of(check, seed, *, with_extra_faults=True):
     random = Random(f"{check.__name__} {seed}")
     leftovers = random.choice((0, 2, 7))
     setup = Setup(
         leftovers,
         zones=random.choice(("abc", "abca")),
-        long_ledgers=random.random() < 0.6,
+        # The snapshot interval of long ledgers is below the API's minimum, so their settings cannot be restored.
+        long_ledgers=random.random() < 0.6 and check is not outlives_unschedulable_spec,
         trusts_disks=not leftovers and random.random() < 0.7,
         retention=random.choice(list(Retention)).value,
     )
     events = KINDS[check](random)
-    if with_admission and check in (recovers_when_repaired, loses_only_what_was_approved):
+    if with_extra_faults and check in (recovers_when_repaired, loses_only_what_was_approved):
         events = _scatter(random, _random_events(random, random.randrange(4), ["admission"]), events)
+        if random.random() < 0.4:
+            events = _scatter(random, _random_events(random, 1, ["unschedulable spec"]), events)
     return Script(setup, events)
 
 

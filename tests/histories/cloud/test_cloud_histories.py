@@ -116,5 +116,5 @@ def test_two_years_of_weekly_pool_upgrades_leave_a_small_network_that_recovers_u
     ],
 )
 def test_rare_history_ends_healthy_without_loss(seed):
-    script = script_of(recovers_when_repaired, seed, with_admission=False)
+    script = script_of(recovers_when_repaired, seed, with_extra_faults=False)
     recovers_when_repaired(old_network(script.setup), script.events)

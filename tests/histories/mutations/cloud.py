@@ -246,4 +246,15 @@ MUTATIONS = (
             {"copies": 0},
         ),
     ),
+    Mutation(
+        23,
+        "an unschedulable spec does not stop its rollout while a node is missing",
+        "domain.nodes.new_pod_settings.replacements_use_new_pod_settings",
+        return_false,
+        UnitTest(
+            "histories.cloud.test_unschedulable_spec",
+            "test_crashed_nodes_are_replaced_with_the_previous_revision",
+            {"nodes": 3, "crashed": 1},
+        ),
+    ),
 )

@@ -115,3 +115,34 @@ def test_move_whose_new_node_stalls_is_not_repeated():
     assert history.status.counters.next_node - before == 2
     assert history.status.placement.failure.count == 1
     assert history.status.ready_nodes == "3/3"
+
+
+def moving_to_a_new_zone():
+    """Return a network that has just got its first Kubernetes node in a third zone."""
+    history = opened_in_zones(3, "aabbc", "Preferred", "Required", without="c")
+    for machine in history.cluster.machines.values():
+        machine.exists = True
+    return history
+
+
+def test_move_whose_new_node_is_replaced_on_request_is_not_repeated():
+    history = moving_to_a_new_zone()
+    history.ccf.next_joiners_get = [0, 10**6] * 10
+    run_for(history, 60)
+    history.roll_out(replace=[history.status.nodes[-1].name])
+    run_for(history, 120)
+    assert history.status.ready_nodes == "3/3"
+    assert history.status.placement.failure.count == 1
+
+
+def test_move_whose_new_node_lags_is_not_repeated():
+    history = moving_to_a_new_zone()
+    history.ccf.next_joiners_get = [0]
+    run_for(history, 20)
+    new = history.process(history.status.nodes[-1].name)
+    new.gets = len(history.leader().log)  # It receives the entry that trusts it, and no later entries.
+    for _ in range(36):
+        history.write()
+        history.reconcile()
+        history.pass_time(20)
+    assert history.status.placement.failure.count == 1

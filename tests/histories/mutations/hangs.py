@@ -118,7 +118,7 @@ MUTATIONS = (
         38,
         "a move whose new node stalls is repeated forever",
         "domain.rollout.rebalancing.follow_catching_up",
-        lambda _context, placement, _new: (placement.model_copy(update={"move": None}), []),
+        lambda _context, _observed, placement, _new: (placement.model_copy(update={"move": None}), []),
         _stalled_joiner("test_move_whose_new_node_stalls_is_not_repeated"),
     ),
     Mutation(

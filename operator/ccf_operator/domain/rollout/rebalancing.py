@@ -28,8 +28,7 @@ from ccf_operator.domain.placement.outlook import Outlook, is_better_placed, pla
 from ccf_operator.domain.placement.topology import schedulable_hosts
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.rollout.drained_machines import REPLACEMENT_TIMEOUT, TRIES
-from ccf_operator.domain.rollout.revisions import nodes_to_replace
-from ccf_operator.domain.rollout.unhealthy_nodes import is_absent_for_long
+from ccf_operator.domain.rollout.revisions import ReplacementCause, nodes_to_replace, replacement_cause
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.spec_digests import pod_spec_digest, storage_digest
 from ccf_operator.model.backoff import Backoff
@@ -40,6 +39,9 @@ MAX_FAILURES = 3
 
 RETRY_BACKOFF = Backoff(timedelta(minutes=10), timedelta(hours=1))
 """The shortest time between an abandoned move and an automatic retry."""
+
+_GIVEN_UP = frozenset({ReplacementCause.REQUESTED, ReplacementCause.ABSENT, ReplacementCause.UNHEALTHY})
+"""The causes of a replacement which show that nobody waits any longer for a new node to catch up."""
 
 
 def is_rebalancing_wanted(spec: CCFNetworkSpec, placement: PlacementStatus) -> bool:
@@ -138,7 +140,7 @@ def _follow_move(
     has_old_node_left = all(record.name != move.node for record in members)
     if has_old_node_left:
         if new is not None and new.joined_at is None:
-            return follow_catching_up(context, placement, new)
+            return follow_catching_up(context, observed, placement, new)
         if new is not None and is_better_placed(context.observation, new, staying, move.domain):
             ended.failure = None
         return ended, []
@@ -156,13 +158,13 @@ def _follow_move(
 
 
 def follow_catching_up(
-    context: ReadOnlyContext, placement: PlacementStatus, new: NodeRecord
+    context: ReadOnlyContext, observed: ServiceView, placement: PlacementStatus, new: NodeRecord
 ) -> tuple[PlacementStatus, list[Event]]:
     """Keep a move until its new node has caught up. If the node is replaced instead, the move has failed.
 
     Otherwise, a replacement in the old place would start the same move again.
     """
-    if not is_absent_for_long(context, new):
+    if replacement_cause(context, observed, new) not in _GIVEN_UP:
         return placement, []
     return _abandon(context, placement.model_copy(update={"move": None}), f"Node {new.name} did not catch up.")
 

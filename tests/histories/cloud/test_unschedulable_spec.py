@@ -5,8 +5,10 @@ from __future__ import annotations
 import pytest
 
 from ccf_operator.api.rollout_status import RolloutPhase
+from ccf_operator.domain.rollout.failed_nodes import NO_ROOM_AFTER
 from histories.cloud.cloud_events import TOO_MUCH_MEMORY, change_pod_settings, outlast_start_deadlines
 from model.governed import opened
+from model.hang_history import WAIT, Setup, network
 from model.kubernetes_model import HOST_MEMORY, IMAGES
 from model.steps.running_service import backups
 from model.steps.scenarios import kill
@@ -100,6 +102,9 @@ def test_network_without_a_host_for_either_revision_heals_when_a_host_returns():
     host = lose_host_of_backup(history)
     outlast_start_deadlines(history, 6)
     assert history.status.ready_nodes == "2/3"
+    history.pass_time(NO_ROOM_AFTER.total_seconds())
+    history.settle()
+    assert "No Kubernetes node has room" in history.status.next_step
     return_host(history, host)
     assert_stopped_with_all_nodes(history)
 
@@ -138,3 +143,14 @@ def test_status_advises_correcting_the_spec_if_it_blocks_a_recovery():
     history.run_to_completion()
     assert history.is_healthy(), history.status.message
     history.check_nothing_is_lost()
+
+
+@pytest.mark.parametrize("setup", [Setup(version="7.0.18"), Setup(version="7.0.24", operator_member=False)])
+def test_status_does_not_advise_giving_up_a_hung_node_for_a_pod_that_fits_nowhere(setup):
+    history = network(setup)
+    history.request_memory(TOO_MUCH_MEMORY)
+    backups(history)[0].frozen = True
+    history.write()
+    history.run(3 * WAIT)
+    assert "to make room" not in history.status.next_step
+    assert "correct spec.pods" in history.status.next_step

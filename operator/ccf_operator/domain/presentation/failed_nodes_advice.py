@@ -10,6 +10,7 @@ from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import service_joiners
 from ccf_operator.domain.membership.scaling import coming_joiners
+from ccf_operator.domain.nodes.new_pod_settings import replacements_use_new_pod_settings
 from ccf_operator.domain.nodes.records import voting_node_ids
 from ccf_operator.domain.nodes.unresponsive import unresponsive_nodes
 from ccf_operator.domain.presentation import offers
@@ -135,13 +136,19 @@ def advise_on_room(context: ReadOnlyContext) -> Message | None:
     failed = [record for record in context.status.live_nodes() if has_failed(record, context.now)]
     if joiner is None or not failed:
         return None
-    add = Step(f"No Kubernetes node has room for the new node {joiner.name}. Add one.")
+    add = step_to_add_room(joiner)
     occupants = [record for record in failed if would_free_room(context, record)]
     if not occupants:
         return for_person(ActionKind.REMOVE_OBSTACLE, add, targets=[f"Pod {joiner.name}"])
     record = next((record for record in occupants if may_stop_for_room(context, record)), occupants[0])
     if is_stuck_terminating(context, record):
         return for_person(ActionKind.RELEASE_MACHINES, add, restart_machines([record]), targets=[record.name])
+    if replacements_use_new_pod_settings(context):
+        correct = Step(
+            f"The new node has changed pod settings, so stopping node {record.name} may not help. If no Kubernetes "
+            "node can satisfy them, correct spec.pods."
+        )
+        return for_person(ActionKind.REMOVE_OBSTACLE, add, correct, targets=[f"Pod {joiner.name}"])
     if not may_stop_for_room(context, record):
         return for_person(
             ActionKind.REMOVE_OBSTACLE, add, *_keep_occupant(context, record), targets=[f"Pod {joiner.name}"]
@@ -152,6 +159,11 @@ def advise_on_room(context: ReadOnlyContext) -> Message | None:
     delete = offers.delete_pods(context, [record.name])
     stop = Step(f"Alternatively, stop node {record.name} to make room. The other nodes form a quorum:", delete)
     return for_person(ActionKind.END_NODES, add, stop, targets=[record.name], command=delete.command)
+
+
+def step_to_add_room(joiner: NodeRecord) -> Step:
+    """Return the step that gives an unschedulable joiner a Kubernetes node."""
+    return Step(f"No Kubernetes node has room for the new node {joiner.name}. Add one.")
 
 
 def _keep_occupant(context: ReadOnlyContext, record: NodeRecord) -> list[Step]:

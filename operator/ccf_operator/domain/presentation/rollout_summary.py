@@ -12,13 +12,17 @@ from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.image_versions import refused_return
 from ccf_operator.domain.presentation import offers
+from ccf_operator.domain.presentation.failed_nodes_advice import step_to_add_room
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
     for_members,
     for_person,
+    optional,
 )
 from ccf_operator.domain.presentation.processor_advice import advise_on_refused_processor
+from ccf_operator.domain.quorum.node_verdict import has_all_nodes
+from ccf_operator.domain.rollout.failed_nodes import joiner_without_room
 from ccf_operator.domain.rollout.failures import awaits_permission
 from ccf_operator.domain.rollout.host_data import application_file, is_virtual, probed_host_data
 from ccf_operator.domain.rollout.join_policy import awaits_host_data
@@ -52,7 +56,7 @@ def advise_on_rollout(context: ReadOnlyContext) -> Message | None:
     if rollout is None or rollout.phase is RolloutPhase.COMPLETE:
         return None
     if rollout.failure is not None:
-        return _advise_on_failure(context, rollout)
+        return _advise_on_failure(context, rollout).followed_by(_advise_on_missing_room(context))
     if rollout.phase is RolloutPhase.STOPPED:
         return _advise_on_pending_pod(context, rollout)
     is_refused = awaits_permission(context.status.join_failures, context.spec) or awaits_host_data(context)
@@ -105,6 +109,14 @@ def _advise_on_pending_pod(context: ReadOnlyContext, rollout: RolloutStatus) -> 
     if has_previous and refused_return(context.status, rollout.previous.image) is None:
         steps.append(Step("To roll back instead, run:", offers.rollout(context, "abort")))
     return for_person(ActionKind.END_ROLLOUT, *steps, command=steps[-1].command)
+
+
+def _advise_on_missing_room(context: ReadOnlyContext) -> Message:
+    """Ask for a Kubernetes node if a missing node cannot return with the previous revision either."""
+    joiner = joiner_without_room(context)
+    if joiner is None or joiner.revision == context.revision or has_all_nodes(context):
+        return optional()
+    return optional(step_to_add_room(joiner))
 
 
 def _advise_on_failure(context: ReadOnlyContext, rollout: RolloutStatus) -> Message:

@@ -10,7 +10,7 @@ from histories.cloud.cloud_events import TOO_MUCH_MEMORY, change_pod_settings, o
 from model.governed import opened
 from model.hang_history import WAIT, Setup, network
 from model.kubernetes_model import HOST_MEMORY, IMAGES
-from model.steps.running_service import backups
+from model.steps.running_service import backups, primary
 from model.steps.scenarios import kill
 
 NEW_IMAGE = IMAGES[1]
@@ -154,3 +154,17 @@ def test_status_does_not_advise_giving_up_a_hung_node_for_a_pod_that_fits_nowher
     history.run(3 * WAIT)
     assert "to make room" not in history.status.next_step
     assert "correct spec.pods" in history.status.next_step
+
+
+def test_hung_node_makes_room_only_for_a_pod_with_the_previous_settings():
+    history = network(Setup(version="7.0.24", spare_hosts=0, agents=False))
+    history.request_memory(TOO_MUCH_MEMORY)
+    hung = backups(history)[0]
+    hung.frozen = True
+    history.write()
+    history.run(3 * WAIT)
+    assert hung.node_id in primary(history).nodes()
+
+    outlast_start_deadlines(history, 6)
+    history.run(3 * WAIT)
+    assert_stopped_with_all_nodes(history)

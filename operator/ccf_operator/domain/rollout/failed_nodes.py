@@ -18,6 +18,7 @@ from ccf_operator.domain.membership.scaling import coming_joiners
 from ccf_operator.domain.nodes.durability import is_silenced_by_hung_disk
 from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.nodes.machines import accepts_pods
+from ccf_operator.domain.nodes.new_pod_settings import replacements_use_new_pod_settings
 from ccf_operator.domain.nodes.unresponsive import is_unresponsive
 from ccf_operator.domain.quorum.node_verdict import NodeVerdict, has_failed, has_reliable_quorum, is_working, judge_node
 from ccf_operator.domain.quorum.service import ServiceView
@@ -82,7 +83,11 @@ def must_leave_first(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 def may_stop_for_room(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Return whether a failed node may be stopped before it has a replacement."""
-    return _is_requested(context, record) or is_process_at_fault(context, record)
+    if _is_requested(context, record):
+        return True
+    if replacements_use_new_pod_settings(context):
+        return False  # The replacement may not fit on this node's host either. The rollout stops first (rule 23).
+    return is_process_at_fault(context, record)
 
 
 def is_process_at_fault(context: ReadOnlyContext, record: NodeRecord) -> bool:

@@ -81,9 +81,9 @@ ifneq ($(CLUSTER),existing)
 	@$(PYTHON) e2e/cluster/cluster check --tool=go $(if $(NEEDS_NPM),--tool=npm)
 endif
 
-test: prerequisites ## Run the quick suite: lint, types, unit tests, the simulation, and the main tests of the other levels
+test: prerequisites ## Run the quick suite: lint, types, unit tests, and the main tests of the other levels
 	@$(MAKE) --no-print-directory --jobs=3 binaries images lint types
-	$(if $(BOTH_SUITES),,@$(LEVELS) quick unit component simulation contract integration e2e)
+	$(if $(BOTH_SUITES),,@HISTORIES=$(or $(HISTORIES),5) $(LEVELS) quick unit component simulation contract integration e2e)
 
 test-slow: prerequisites $(STAMP) ## Run the slow suite: a longer simulation, and the tests that `make test` omits. SLICE=n or COMMIT=revision adds a slice of the extended tests
 	$(if $(SLICE),@echo "This run includes slice $(SLICE) of $(SLICES) of the extended tests. To repeat it: make test-extended SLICE=$(SLICE)")
@@ -131,8 +131,8 @@ component: $(STAMP) ## Run the tests in tests/unit that start processes or serve
 
 SIMULATED = tests/histories
 # The slow suite repeats the random histories, which Hypothesis marks, with more examples.
-SIMULATIONS_quick := not exhaustive
-SIMULATIONS_slow := hypothesis or exhaustive
+SIMULATIONS_quick := not slow
+SIMULATIONS_slow := hypothesis or slow
 
 simulation: $(STAMP) ## Run fixed and random histories and all mutations. HISTORIES=n sets the random histories of each kind (default 20)
 	CCF_HISTORIES=$(or $(HISTORIES),20) $(PYTEST) --numprocesses=logical --dist=worksteal $(SIMULATED) \

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import pytest
+
 from e2e.harness.shared_bucket import WRITE
 from e2e.harness.site_pairs import fail_over, open_by_members, open_pair
 
 
+@pytest.mark.extended(minutes=4)
 def test_replaced_site_that_returns_before_its_ccfarchive_offers_no_second_service(sites, tmp_path):
     east, west = sites
     replaced = east.network

@@ -26,6 +26,7 @@ SCRUBBED = {**LONG, "storage": {"scrubInterval": "5s"}, "ledger": {"chunkSize": 
 """The scrubbers copy the newest snapshot to volumes whose nodes created none."""
 
 
+@pytest.mark.extended
 @pytest.mark.ccf_release
 def test_a_long_ledger_is_recovered_from_a_snapshot_and_new_volumes_get_all_of_it(network: NewNetwork) -> None:
     bank = network(spec=SCRUBBED).open_with_writer()

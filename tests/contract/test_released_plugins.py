@@ -11,8 +11,6 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-import pytest
-
 from ccf_operator.api.attempt_status import CandidateResult, Winner
 from ccf_operator.api.compatibility import to_stored
 from ccf_operator.api.status import NetworkStatus
@@ -27,8 +25,6 @@ from support.cli import phases
 from support.cli.kubectl_stub import Stub, stub
 from support.consortium.members import generate_member
 from support.specs.examples import enums, full_network_status, required_only, with_value
-
-pytestmark = pytest.mark.quick
 
 APPROVED_LOSS = "after-2.99"
 

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from integration.orphaned_volumes import adoptable_volumes, collect_garbage, create_again
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
@@ -34,7 +32,6 @@ async def test_a_network_deleted_and_created_again_is_recovered_from_its_volumes
     assert {name: after.get(name) for name in before} == before
 
 
-@pytest.mark.quick
 async def test_running_network_continues_automatically_after_its_status_is_lost(world: World) -> None:
     operator = await world.operator()
     await world.open()

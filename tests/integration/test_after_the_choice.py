@@ -74,7 +74,6 @@ async def approve(world: World) -> None:
     await world.api.ask("POST", path, body)
 
 
-@pytest.mark.quick
 async def test_members_submit_shares_to_the_new_primary_if_the_winner_dies_after_the_vote(world: World) -> None:
     winner = await recover_until_awaiting_members(world)
     await vote(world, winner)

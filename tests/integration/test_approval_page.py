@@ -5,14 +5,11 @@ from __future__ import annotations
 import asyncio
 import shutil
 
-import pytest
-
 from integration.world.world import World
 from support.docs.pages import Reading
 from support.docs.terminal import Terminal
 
 
-@pytest.mark.quick
 async def test_runbook_commands_assess_pause_and_approve_a_recovery(world: World, terminal: Terminal) -> None:
     page = Reading("runbooks/approval-required.md", __file__)
 

@@ -31,6 +31,7 @@ def terminal(world: World, personal_environment: dict[str, str], tmp_path: Path)
         yield opened
 
 
+@pytest.mark.extended
 async def test_documented_commands_back_up_and_restore_a_network(
     world: World, terminal: Terminal, fresh_control_plane: ControlPlane, tmp_path: Path
 ) -> None:

@@ -83,7 +83,6 @@ async def verify_again(world: World, path: str, request: str) -> Raw:
     return found
 
 
-@pytest.mark.quick
 async def test_verification_detects_a_tampered_chunk_and_a_tampered_manifest(world: World) -> None:
     """The next backup uploads the chunk again, although it is incremental."""
     room = {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}}

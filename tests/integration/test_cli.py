@@ -419,7 +419,6 @@ async def test_member_commands_refuse_a_manually_created_fork(at: Workstation) -
     assert fork_key[:8] in shown
 
 
-@pytest.mark.quick
 async def test_members_replace_a_dead_node_with_one_command_each(at: Workstation) -> None:
     await at.started_and_open("alice", "bob")
     assert await at.signed("alice", "trust") == []

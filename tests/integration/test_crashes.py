@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
+
 from integration.crashes import CrashingOperator
 from integration.world.audit import reused_pod_names
 from integration.world.world import MILESTONES, World
 
 
+@pytest.mark.extended
 async def test_recovery_completes_although_the_operator_is_killed_repeatedly(world: World) -> None:
     crashing = CrashingOperator(world)
     living = asyncio.create_task(crashing.live())

@@ -168,7 +168,6 @@ async def test_operator_becomes_ready_when_the_crds_are_installed_late(
     await first_pod(gateway, namespace)
 
 
-@pytest.mark.quick
 async def test_outdated_crd_pauses_the_operator_and_the_missing_field_is_named(
     all_crds: None, plane: ControlPlane, gateway: Gateway, namespace: str, tmp_path: Path
 ) -> None:

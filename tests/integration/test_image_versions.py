@@ -22,7 +22,6 @@ async def test_ccf_7_0_field_in_the_spec_does_not_block_the_recovery_of_a_6_0_ne
     await world.assert_no_data_loss()
 
 
-@pytest.mark.quick
 async def test_older_ccf_image_is_not_used_even_for_recovery_until_downgrades_are_allowed(world: World) -> None:
     await world.operator()
     await world.open(ccfVersion=None, image="registry.example/ccf-simulator:7.0.24")

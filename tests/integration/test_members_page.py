@@ -91,6 +91,7 @@ def _write_keys(one: GeneratedMember, directory: Path) -> None:
     (directory / f"{one.name}_enc_privk.pem").write_text(one.encryption_key_pem or "")
 
 
+@pytest.mark.extended
 async def test_documented_member_commands_open_recover_and_govern_a_network(world: World, members: Members) -> None:
     page = Reading("operate/member-tasks.md", __file__)
 

@@ -111,7 +111,6 @@ def chart_pods(cluster, helm):
                 yield {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": release}, "spec": template["spec"]}
 
 
-@pytest.mark.quick
 def test_charts_install_and_every_kind_of_pod_is_admitted_with_all_its_fields(cluster, helm):
     install_charts(cluster, helm, CHART.parent)
     runtime = {"apiVersion": "node.k8s.io/v1", "kind": "RuntimeClass", "metadata": {"name": "sandbox"}, "handler": "a"}

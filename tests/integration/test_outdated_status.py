@@ -4,14 +4,11 @@ from __future__ import annotations
 
 from typing import Any
 
-import pytest
-
 from ccf_operator.model import labels
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import NETWORK, World
 
 
-@pytest.mark.quick
 async def test_restoring_an_old_status_after_a_recovery_loses_no_data(world: World) -> None:
     """After a recovery and more writes, the test restores the earlier status and tries to start a recovery."""
     await world.operator()

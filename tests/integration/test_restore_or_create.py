@@ -1,7 +1,5 @@
 """The same manifest is applied on the first day, and again after everything but the backups was lost."""
 
-import pytest
-
 from integration.backups import unlabel_volumes
 from integration.gitops_replay import KEPT, flux_apply, network, opened, resource, showing
 from integration.orphaned_volumes import adoptable_volumes, collect_garbage
@@ -24,7 +22,6 @@ async def lose_network(world, keeps_volumes=False):
     world.watch.gone = False
 
 
-@pytest.mark.quick
 async def test_one_manifest_creates_the_service_and_later_restores_it(world):
     restore = {"source": KEPT, "ifEmpty": "Create"}
     await world.operator()

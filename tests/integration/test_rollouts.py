@@ -48,7 +48,6 @@ async def replace_all(world: World, image: str) -> int:
     return written
 
 
-@pytest.mark.quick
 async def test_three_nodes_are_upgraded_automatically_while_clients_write(governed: World) -> None:
     world = governed
     await world.open(

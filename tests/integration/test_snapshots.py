@@ -102,7 +102,6 @@ async def test_winner_is_not_chosen_until_the_concurrent_ledger_comparison_finis
     await assert_complete_history(world)
 
 
-@pytest.mark.quick
 async def test_new_volumes_join_a_service_that_was_recovered_from_a_snapshot(world: World) -> None:
     """The winner refuses joiners that start before its snapshot, so they first receive the earlier history."""
     await world.operator()

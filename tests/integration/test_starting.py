@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import asyncio
 
-import pytest
-
 from ccf_operator.runtime.cancellation import cancel_and_wait
 from integration.world.api import Raw
 from integration.world.world import NETWORK, World
@@ -61,7 +59,6 @@ async def check_it_was_a_drill(world: World) -> None:
     assert not any(node.get("ended") for node in first["nodes"])
 
 
-@pytest.mark.quick
 async def test_drill_loses_no_data_and_its_token_cannot_be_reused(world: World) -> None:
     await world.operator()
     await world.open()

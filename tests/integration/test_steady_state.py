@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from itertools import takewhile
 
-import pytest
-
 from integration.steady_state import until_network_idle
 from integration.world import impostors
 from integration.world.world import World
@@ -14,7 +12,6 @@ DETECTION_TIMEOUT = 30.0
 """The timeout in seconds for detecting a change. It is much shorter than the interval between periodic reconciles."""
 
 
-@pytest.mark.quick
 async def test_idle_network_causes_no_api_requests_and_changes_are_still_detected(world: World) -> None:
     operator = await world.operator()
     await world.open()

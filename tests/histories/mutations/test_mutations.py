@@ -78,6 +78,7 @@ def test_no_effect_deletes_a_volume() -> None:
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mutation", MUTATIONS, ids=str)
 async def test_a_broken_rule_is_caught(mutation: Mutation, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     (tmp_path / "as it is").mkdir()

@@ -120,7 +120,7 @@ CASES = [
 ]
 
 
-@pytest.mark.exhaustive
+@pytest.mark.slow
 @pytest.mark.parametrize("case", CASES, ids=str)
 def test_network_recovers_after_an_operator_crash_at_any_effect(case: Case) -> None:
     """The pending effects are lost or, in every second run, applied during the next operator's reconcile."""

@@ -40,7 +40,7 @@ def test_new_image_replaces_all_nodes_while_clients_keep_committing(nodes: int) 
     assert history.status.recoveries == 0
 
 
-@pytest.mark.exhaustive
+@pytest.mark.slow
 @pytest.mark.parametrize("effects", [0, 1, 2])
 def test_rollout_completes_despite_repeated_operator_crashes(effects: int) -> None:
     history = opened()
@@ -52,7 +52,7 @@ def test_rollout_completes_despite_repeated_operator_crashes(effects: int) -> No
     heal_and_assert_healthy(history)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.slow
 def test_rollout_completes_after_an_operator_crash_at_any_effect() -> None:
     for number in count():
         history = opened()

@@ -66,7 +66,7 @@ SELECTED = (
 """The fixed histories that depend most on how pods start. With CCF_SOAK, all of them run."""
 
 
-@pytest.mark.exhaustive
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "scenario", scenarios.ALL if "CCF_SOAK" in os.environ else SELECTED, ids=lambda scenario: scenario.__name__
 )
@@ -100,7 +100,7 @@ def test_random_history_with_data_loss_ends_healthy_or_with_a_next_step(sequence
             history.check_nothing_is_lost()
 
 
-@pytest.mark.exhaustive
+@pytest.mark.slow
 @pytest.mark.parametrize("killed", [1, 3], ids=["replacement", "recovery"])
 @staging_pods_enabled()
 def test_the_operator_can_crash_after_every_effect(killed):

@@ -1,4 +1,4 @@
-# This example runs the nodes on AMD SEV-SNP, through virtual nodes in AKS. It has never run on that hardware.
+# This example runs the nodes on AMD SEV-SNP, through virtual nodes in AKS. This is experimental.
 # See docs/concepts/confidential-hardware.md for the DNS zone, the StorageClass and the ConfigMap bank-policy.
 # That page also shows how to spread the nodes across zones, and how the members allow every CPU model.
 # See minimal.yaml for the other two ConfigMaps.

@@ -1,5 +1,5 @@
 # An image of CCF's JavaScript application, js_generic, from CCF's published release package.
-# See docs/get-started/build-a-ccf-image.md. Only the workflow ccf-release.yaml builds this file, and it has never run.
+# This image is experimental. See docs/get-started/build-a-ccf-image.md. Only the workflow ccf-release.yaml builds it.
 
 # Required: the base/core image of Azure Linux 3.0. CCF 7 does not support Azure Linux 4.
 ARG BASE

@@ -13,11 +13,17 @@ import pytest
 from e2e.harness.environment import Environment, install
 from e2e.harness.waiting import eventually
 from simulator.versions import DEFAULT
-from support.docs.pages import ROOT, Reading
+from support.docs.pages import ROOT, Reading, blocks
 from support.docs.terminal import Terminal
 
 NAMESPACE = "quickstart"
 BLOCK_SECONDS = 420
+
+
+def shown_output(page: str, section: str) -> str:
+    """Return the one block of output that the page shows in the section."""
+    [output] = [block.text for block in blocks(page) if (block.section, block.language) == (section, "text")]
+    return output.strip()
 
 
 @pytest.fixture
@@ -67,9 +73,9 @@ def test_documented_quickstart_uninstall_and_install_commands_succeed(
             return output
 
         create = page.left[0].text
-        assert "is open with 3/3 nodes" in follow("Create the network")
+        assert shown_output(page.page, "Create the network") in follow("Create the network")
         assert "committed" in follow("Write an entry").lower()
-        follow("Rehearse a recovery")
+        assert shown_output(page.page, "Rehearse a recovery") in follow("Rehearse a recovery")
         assert '{"key":"greeting","value":"hello"}' in follow("Read the entry again").replace(" ", "")
         page.finish()
         assert kubectl.run("get", "ccf", "bank", "--output=jsonpath={.status.recoveries}") == "1"
@@ -79,7 +85,9 @@ def test_documented_quickstart_uninstall_and_install_commands_succeed(
     with Terminal(ROOT, variables) as terminal:
         page = Reading("get-started/uninstall.md", __file__)
         terminal.follow(page.section("Delete the networks"), BLOCK_SECONDS)
-        terminal.follow(page.section("Remove the operator"), BLOCK_SECONDS)
+        assert "No resources found" in terminal.run("kubectl get ccfnetworks --all-namespaces")
+        removed = terminal.follow(page.section("Remove the operator"), BLOCK_SECONDS)
+        assert shown_output(page.page, "Remove the operator") in removed
         assert terminal.run("kubectl get deployments --namespace ccf-operator --output name").strip() == ""
         assert "ccfnetworks.ccf.dev" in terminal.run("kubectl get crd --output name")
         assert len(kubectl.names("pvc")) == 3
@@ -88,6 +96,6 @@ def test_documented_quickstart_uninstall_and_install_commands_succeed(
         page.finish()
 
         page = Reading("get-started/install.md", __file__)
-        terminal.follow(page.section("Install with Helm"))
+        assert "STATUS: deployed" in terminal.follow(page.section("Install with Helm"))
         assert "successfully rolled out" in terminal.follow(page.section("Check the installation"), BLOCK_SECONDS)
         page.finish()

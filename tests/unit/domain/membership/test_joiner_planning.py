@@ -1,18 +1,21 @@
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
 
-from ccf_operator.api.node_status import Command, NodeRecord
+from ccf_operator.api.node_status import Command, NodeRecord, PodState, StopReason
 from ccf_operator.api.service_status import LedgerVersions
-from ccf_operator.api.status import JoinFailures
+from ccf_operator.api.status import JoinFailures, NetworkStatus
 from ccf_operator.api.volume_status import LedgerCheck, VolumeRecord
-from ccf_operator.domain.membership.joiner_planning import PLACING, WantedJoiners
+from ccf_operator.domain.membership.joiner_planning import PLACELESS, PLACING, WantedJoiners, next_joiner
+from ccf_operator.domain.observation import HostView
 from ccf_operator.domain.spec_digests import storage_digest
 from ccf_operator.domain.steps.joiners import plan_joiners
 from ccf_operator.domain.volumes.reuse import free_volumes
 from support.domain.given import (
+    answers,
     at,
     attempt,
     candidate,
@@ -201,3 +204,83 @@ def test_set_aside_volume_is_reused_once_three_have_failed_to_start_a_node() -> 
     assert planned_on(*aside, claims=claims) == "v-0"
     unknown = [volume(f"v-{n}", (), set_aside="it is not known what it holds") for n in range(3)]
     assert planned_on(*unknown, claims=claims) not in claims
+
+
+def planned_joiner(of: NetworkStatus, **observed: Any) -> NodeRecord | None:
+    """Return the next joiner of the first node, or None if it must wait."""
+    ctx = context(of, **observed)
+    joiner = next_joiner(ctx, WantedJoiners(1, ctx.status.nodes[0], "PEM", ctx.node_spec))
+    return joiner.node if joiner is not None else None
+
+
+def test_volume_that_gets_another_try_is_no_longer_set_aside() -> None:
+    aside = [volume(f"v-{n}", (), set_aside="no", unstarted=1 + n) for n in range(3)]
+    ctx = context(status(A, volumes=[volume("v-a"), *aside]))
+    plan_joiners(ctx, WantedJoiners(1, A, "PEM", ctx.node_spec))
+    assert [one.name for one in ctx.status.volumes if one.set_aside is not None] == ["v-1", "v-2"]
+
+
+@pytest.mark.parametrize(("last_signed", "waits"), [(99, False), (100, True)])
+def test_joiner_waits_while_another_copies_a_long_ledger(last_signed: int, waits: bool) -> None:
+    joiner = planned_joiner(
+        status(A, record("j", join_target="a")),
+        answers={"a": answers("a", primary="a", last_signed=last_signed)},
+        spec=spec(snapshots={"txCount": 100}),
+    )
+    assert (joiner is None) is waits
+
+
+@pytest.mark.parametrize(("phase", "waits"), [("Bound", False), ("Pending", True)])
+def test_joiner_without_a_free_host_waits_for_the_unbound_pvc_of_a_stopped_joiner(phase: str, waits: bool) -> None:
+    stopped = record("j", machine=None, state=PodState.UNSCHEDULED, stop=StopReason.NOT_STARTED)
+    joiner = planned_joiner(
+        status(A, stopped, volumes=[volume("v-a", machine="m1"), volume("v-j", ())]),
+        claims={"v-a": claim("v-a"), "v-j": claim("v-j", phase=phase, volume_name=None)},
+        hosts=(HostView("m1", {}),),
+    )
+    assert (joiner is None) is waits
+
+
+def test_joiner_whose_volume_must_move_to_another_host_has_a_deadline() -> None:
+    joiner = planned_joiner(
+        status(A, volumes=[volume("v-a", machine="m1"), volume("v-b", machine="m2")]),
+        machines={"m1": machine("m1"), "m2": machine("m2", cordoned=True), "m3": machine("m3")},
+        hosts=(HostView("m1", {}), HostView("m3", {})),
+    )
+    assert joiner is not None
+    assert (joiner.volume, joiner.move_deadline) == ("v-b", at(0) + PLACELESS)
+
+
+@pytest.mark.parametrize(
+    ("spares", "machines", "has_deadline"),
+    [
+        pytest.param([volume("v-b", machine="m2")], None, True, id="the host of its volume is unknown"),
+        pytest.param([volume("v-b", machine="m2")], {"m2": machine("m2")}, False, id="that host is available"),
+        pytest.param([], None, False, id="its volume is new"),
+    ],
+)
+def test_joiner_has_a_deadline_if_its_volume_might_have_to_move(
+    spares: list[VolumeRecord], machines: Any, has_deadline: bool
+) -> None:
+    joiner = planned_joiner(status(A, volumes=[volume("v-a"), *spares]), machines=machines)
+    assert joiner is not None
+    assert (joiner.move_deadline is not None) is has_deadline
+
+
+def test_short_ledger_is_backfilled_if_the_primary_started_from_a_snapshot() -> None:
+    primary = answers("a", primary="a", last_signed=20)
+    assert primary.state is not None
+    primary = replace(primary, state=replace(primary.state, startup_seqno=10))
+    serving = [record(name, serving=True, joined_at=at(0)) for name in "ab"]
+    joiner = planned_joiner(status(*serving), answers={"a": primary})
+    assert joiner is not None
+    assert joiner.backfill is not None
+
+
+def test_short_ledger_is_not_backfilled_if_a_snapshot_only_skips_an_earlier_service() -> None:
+    serving = [record(name, serving=True, joined_at=at(0)) for name in "ab"]
+    recovered = status(*serving, service=service(recovery_count=1, create_tx_id="4.10"))
+    joiner = planned_joiner(recovered, answers={"a": answers("a", primary="a", last_signed=20)})
+    assert joiner is not None
+    assert joiner.history is not None
+    assert joiner.backfill is None

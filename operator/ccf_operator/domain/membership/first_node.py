@@ -7,7 +7,7 @@ from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.membership.joiner_planning import NODE_BACKOFF, PLACELESS
+from ccf_operator.domain.membership.joiner_planning import NODE_BACKOFF, PLACELESS_WAIT
 from ccf_operator.domain.nodes.image_refusals import may_start_first_node
 from ccf_operator.domain.nodes.machines import is_machine_available
 from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec, is_claim_unbound
@@ -119,7 +119,7 @@ def _has_lost_its_volume(context: ReadOnlyContext, first: NodeRecord) -> bool:
         return False
     if context.claim(first.volume) is None:
         return True
-    waits = first.state is PodState.UNSCHEDULED and context.now - first.planned_at > PLACELESS
+    waits = first.state is PodState.UNSCHEDULED and context.now - first.planned_at > PLACELESS_WAIT
     return (
         waits and volume.machine is not None and not is_machine_available(context.observation.machines, volume.machine)
     )

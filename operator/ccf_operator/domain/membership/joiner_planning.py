@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 
-from ccf_operator.api.node_status import Backfill, Command, NodeRecord, PodState, StopReason
+from ccf_operator.api.node_status import Backfill, Command, LedgerHistory, NodeRecord, Placement, PodState, StopReason
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
@@ -34,10 +34,10 @@ from ccf_operator.model.backoff import Backoff
 NODE_BACKOFF = Backoff(timedelta(seconds=5), timedelta(minutes=5))
 """The delay between the failure of a new node and the start of the next one."""
 
-PLACING = timedelta(seconds=15)
+PLACING_WAIT = timedelta(seconds=15)
 """How long joiners that need a new volume wait for a joiner on an existing volume to be scheduled."""
 
-PLACELESS = timedelta(seconds=30)
+PLACELESS_WAIT = timedelta(seconds=30)
 """How long a joiner on an existing volume may be unschedulable if it could run somewhere else."""
 
 NEW_HOST_WAIT = timedelta(minutes=5)
@@ -75,46 +75,101 @@ class NewJoiner:
     retries_volume: bool
 
 
-def next_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> NewJoiner | None:
-    """Return the next joiner, or None if it must wait, for example after a recent failure.
+@dataclass(frozen=True)
+class _VolumeChoice:
+    """The volume that a joiner gets, and where its pod should run."""
 
-    The joiner gets an empty generation, on an existing volume if a free one keeps the nodes spread. A new volume is
-    created only after the joiners on existing volumes are scheduled. Otherwise its pod could take the only Kubernetes
-    node that one of them can use.
-    """
-    spec, target = wanted.spec, wanted.target
-    # A primary that is being backfilled has no ledger to send, and refuses joiners that start before its snapshot.
-    if not may_plan_joiner(context, spec) or target.backfill is not None:
+    volume: VolumeRecord
+    placement: Placement | None
+    is_retry: bool
+    """Whether the volume was set aside and gets another try."""
+    may_have_to_move: bool
+    """Whether the Kubernetes node that last used the volume cannot run the joiner, or that is unknown."""
+
+
+def next_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> NewJoiner | None:
+    """Return the next joiner, or None if it must wait, for example after a recent failure."""
+    if not may_plan_joiner(context, wanted.spec):
         return None
-    if is_copying_long_ledger(context, target) or lacks_snapshot_for_upgrade(context.status, target, spec):
+    if not _can_target_take_joiner(context, wanted):
         return None
+    choice = _choose_volume(context, wanted)
+    if choice is None:
+        return None
+    return NewJoiner(_joiner_record(context, wanted, choice), choice.volume, retries_volume=choice.is_retry)
+
+
+def _can_target_take_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> bool:
+    """Return whether the primary can give one more joiner what it needs to start."""
+    target = wanted.target
+    if target.backfill is not None:
+        return False  # It has no ledger to send, and refuses joiners that start before its snapshot.
+    if is_copying_long_ledger(context, target):
+        return False  # It buffers in memory the entries that each such joiner has not received yet.
+    # A joiner of the next major version exits if it gets no snapshot.
+    return not lacks_snapshot_for_upgrade(context.status, target, wanted.spec)
+
+
+def _choose_volume(context: ReadOnlyContext, wanted: WantedJoiners) -> _VolumeChoice | None:
+    """Return the joiner's volume, or None if it must wait. A free volume is preferred if it keeps the nodes spread."""
     free = volumes_to_choose_from(context)
     displaced = {volume.name for volume in free if is_displaced(context, volume)}
-    arrival = Arrival(spec, target.name, wanted.outgoing, wanted.retired, wanted.attempt is not None, displaced)
-    volume, placement = place_joiner(context, arrival, free)
-    again = None
-    if volume is None:
-        if any(_is_being_placed(record, context.now) for record in context.status.live_nodes()):
-            return None
-        if _is_blank_volume_coming(context):
-            return None
-        volume = blank_volume(context) or (again := volume_to_retry(context)) or new_volume(context)
-    host, port = published_host(context.observation, target), port_to_join_through(context.status, target)
-    joiner = new_node(context, volume, Command.JOIN, spec)
-    joiner.attempt, joiner.service_certificate, joiner.join_target = wanted.attempt, wanted.certificate, target.name
+    arrival = Arrival(
+        spec=wanted.spec,
+        primary=wanted.target.name,
+        outgoing=wanted.outgoing,
+        retired=wanted.retired,
+        is_recovery=wanted.attempt is not None,
+        displaced=displaced,
+    )
+    placed, placement = place_joiner(context, arrival, free)
+
+    def choose(volume: VolumeRecord, *, is_retry: bool = False) -> _VolumeChoice:
+        is_host_unknown = context.observation.machines is None and volume in free
+        return _VolumeChoice(volume, placement, is_retry, may_have_to_move=volume.name in displaced or is_host_unknown)
+
+    if placed is not None:
+        return choose(placed)
+    if any(_is_being_placed(record, context.now) for record in context.status.live_nodes()):
+        return None  # This pod could take the only Kubernetes node that a joiner on an existing volume can use.
+    if _is_blank_volume_coming(context):
+        return None  # Waiting for that PVC saves creating another.
+    if (blank := blank_volume(context)) is not None:
+        return choose(blank)
+    if (set_aside := volume_to_retry(context)) is not None:
+        return choose(set_aside, is_retry=True)
+    return choose(new_volume(context))
+
+
+def _joiner_record(context: ReadOnlyContext, wanted: WantedJoiners, choice: _VolumeChoice) -> NodeRecord:
+    """Return the record of a joiner on an empty generation of the chosen volume."""
+    target = wanted.target
+    host = published_host(context.observation, target)
+    port = port_to_join_through(context.status, target)
+
+    joiner = new_node(context, choice.volume, Command.JOIN, wanted.spec)
+    joiner.attempt = wanted.attempt
+    joiner.service_certificate = wanted.certificate
+    joiner.join_target = target.name
     joiner.join_address = names.authority(host, port)
-    joiner.placement = placement
-    if volume.name in displaced or (context.observation.machines is None and volume in free):
-        joiner.move_deadline = context.now + _time_to_move(context, volume, wanted)
+    joiner.placement = choice.placement
+    if choice.may_have_to_move:
+        joiner.move_deadline = context.now + _time_to_move(context, choice.volume, wanted)
     joiner.least_ledger_bytes = known_ledger_bytes(context.status)
-    joiner.history = history = history_for_joiner(context, volume, target, spec)
-    if (
-        history is not None
-        and (history.required or not is_ledger_short(context, target))
-        and may_backfill(context, joiner)
-    ):
-        joiner.history, joiner.backfill = history.model_copy(update={"backfill": True}), Backfill()
-    return NewJoiner(joiner, volume, retries_volume=again is not None)
+
+    history = history_for_joiner(context, choice.volume, target, wanted.spec)
+    joiner.history = history
+    if history is not None and _should_backfill(context, joiner, history, target):
+        joiner.history = history.model_copy(update={"backfill": True})
+        joiner.backfill = Backfill()
+    return joiner
+
+
+def _should_backfill(context: ReadOnlyContext, joiner: NodeRecord, history: LedgerHistory, target: NodeRecord) -> bool:
+    """Return whether a joiner that may start from a snapshot should get the older ledger only after it has started."""
+    if not history.required and is_ledger_short(context, target):
+        return False  # A backfill would save no time.
+    return may_backfill(context, joiner)
 
 
 def _time_to_move(context: ReadOnlyContext, volume: VolumeRecord, wanted: WantedJoiners) -> timedelta:
@@ -122,7 +177,7 @@ def _time_to_move(context: ReadOnlyContext, volume: VolumeRecord, wanted: Wanted
     hosts = other_hosts(context.observation, volume)
     if awaits_reboot(context, volume) or (hosts and wanted.attempt is None and not is_any_host_free(context)):
         return NEW_HOST_WAIT
-    return TENTATIVE_SURGE_WAIT if hosts and wanted.outgoing.candidates else PLACELESS
+    return TENTATIVE_SURGE_WAIT if hosts and wanted.outgoing.candidates else PLACELESS_WAIT
 
 
 def _is_blank_volume_coming(context: ReadOnlyContext) -> bool:
@@ -137,7 +192,7 @@ def _is_being_placed(record: NodeRecord, now: datetime) -> bool:
     if record.stop is StopReason.TARGET_GONE and record.move_deadline is not None:
         return now < record.move_deadline  # Its replacement can take the same volume once it has terminated.
     follows = record.command is Command.JOIN and record.generation > 0 and record.stop is None
-    return follows and record.machine is None and now - record.planned_at < PLACING
+    return follows and record.machine is None and now - record.planned_at < PLACING_WAIT
 
 
 def may_plan_joiner(context: ReadOnlyContext, spec: CCFNetworkSpec) -> bool:

@@ -17,7 +17,7 @@ from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.failure_log import refused_attestation
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.membership.joiner_planning import PLACELESS
+from ccf_operator.domain.membership.joiner_planning import PLACELESS_WAIT
 from ccf_operator.domain.membership.known_to_primary import is_rolled_back
 from ccf_operator.domain.membership.trust_objections import is_target_gone
 from ccf_operator.domain.nodes.active_writers import found_active_writer
@@ -321,7 +321,7 @@ def _was_left_behind(status: NetworkStatus, record: NodeRecord) -> bool:
 def _is_held_back_by_volume(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Return whether a node is missing, and only its replacement's volume keeps it from a free or new host."""
     volume = context.status.volume(record.volume)
-    if volume is None or has_all_nodes(context) or context.now - record.planned_at <= PLACELESS:
+    if volume is None or has_all_nodes(context) or context.now - record.planned_at <= PLACELESS_WAIT:
         return False
     usable = {volume.machine, *other_hosts(context.observation, volume)}
     if context.observation.hosts and usable.isdisjoint(host.name for host in context.observation.hosts):
@@ -450,7 +450,7 @@ def _is_blocked_by_volume(context: ReadOnlyContext, record: NodeRecord) -> bool:
     ]
     waited = context.now - max(record.planned_at, created_at, *freed_at)
     if pod is not None and pod.unschedulable is not None and _can_run_elsewhere(context, record):
-        return waited > PLACELESS
+        return waited > PLACELESS_WAIT
     return waited > context.spec.recovery.start_deadline
 
 

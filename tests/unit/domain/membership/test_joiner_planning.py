@@ -9,7 +9,7 @@ from ccf_operator.api.node_status import Command, NodeRecord, PodState, StopReas
 from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.api.status import JoinFailures, NetworkStatus
 from ccf_operator.api.volume_status import LedgerCheck, VolumeRecord
-from ccf_operator.domain.membership.joiner_planning import PLACELESS, PLACING, WantedJoiners, next_joiner
+from ccf_operator.domain.membership.joiner_planning import PLACELESS_WAIT, PLACING_WAIT, WantedJoiners, next_joiner
 from ccf_operator.domain.observation import HostView
 from ccf_operator.domain.spec_digests import storage_digest
 from ccf_operator.domain.steps.joiners import plan_joiners
@@ -156,7 +156,7 @@ def test_new_volume_waits_until_joiners_on_reused_volumes_are_scheduled() -> Non
 def test_wait_for_joiners_on_reused_volumes_has_a_time_limit() -> None:
     ctx = context(status(A, record("b", ended=terminated()), volumes=[volume("v-a"), volume("v-b")]))
     plan_joiners(ctx, WantedJoiners(1, A, "PEM", ctx.node_spec))
-    ctx.status.nodes[2].planned_at = ctx.now - PLACING
+    ctx.status.nodes[2].planned_at = ctx.now - PLACING_WAIT
     plan_joiners(ctx, WantedJoiners(1, A, "PEM", ctx.node_spec))
     assert len(ctx.status.nodes) == 4
 
@@ -248,7 +248,7 @@ def test_joiner_whose_volume_must_move_to_another_host_has_a_deadline() -> None:
         hosts=(HostView("m1", {}), HostView("m3", {})),
     )
     assert joiner is not None
-    assert (joiner.volume, joiner.move_deadline) == ("v-b", at(0) + PLACELESS)
+    assert (joiner.volume, joiner.move_deadline) == ("v-b", at(0) + PLACELESS_WAIT)
 
 
 @pytest.mark.parametrize(

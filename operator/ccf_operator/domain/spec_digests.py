@@ -3,14 +3,14 @@
 Fields with default values are left out. An operator release with new fields or new defaults therefore computes the same
 digests.
 
-A spec field enters the revision digest unless a set below leaves it out, so setting it replaces every node.
-`test_spec_field_effects.py` fails for a new field until you have decided whether it should.
+`SPEC_FIELDS` decides which digests cover a field. `test_spec_field_effects.py` fails until a new field has a row.
 """
 
 from __future__ import annotations
 
 import json
 from collections.abc import Mapping, Set
+from enum import Enum, auto
 from itertools import product
 from typing import Any
 
@@ -21,44 +21,124 @@ from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.domain.observation import SpecReferences
 from ccf_operator.model.digests import digest
 
-_OPERATOR_FIELDS = {"deletion_protection", "standby", "restore_drill", "object_metadata"}
-"""The spec fields that are in no digest of a node, not even in that of the first node."""
 
-_NON_POD_FIELDS = {
-    "restore",
-    "nodes",
-    "members",
-    "constitution",
-    "recovery_threshold",
-    "storage",
-    "recovery",
-    "service_identity",
-    "governance",
-    "rollout",
-    "services",
-    "network_policy",
-    "service_subject_name",
-    "cose_signatures",
-    "service_configuration",
+class Affects(Enum):
+    """What a change of a spec field makes outdated."""
+
+    NO_NODE = auto()
+    """No node, not even the first. The operator applies the change in another way."""
+    FIRST_NODE = auto()
+    """A first node that has not created the service yet."""
+    VOLUMES = auto()
+    """The PVCs, and such a first node."""
+    NEW_PODS = auto()
+    """The nodes that have not started yet. Running nodes keep the old value."""
+    RUNNING_NODES = auto()
+    """Every node, so a rollout replaces them."""
+
+
+SPEC_FIELDS: Mapping[str, Affects | Mapping[str, Affects]] = {
+    "deletion_protection": Affects.NO_NODE,
+    "governance": Affects.NO_NODE,
+    "network_policy": Affects.NO_NODE,
+    "nodes": Affects.NO_NODE,
+    "object_metadata": Affects.NO_NODE,
+    "recovery": Affects.NO_NODE,
+    "restore": Affects.NO_NODE,
+    "restore_drill": Affects.NO_NODE,
+    "rollout": Affects.NO_NODE,
+    "services": Affects.NO_NODE,
+    "standby": Affects.NO_NODE,
+    "constitution": Affects.FIRST_NODE,
+    "cose_signatures": Affects.FIRST_NODE,
+    "members": Affects.FIRST_NODE,
+    "recovery_threshold": Affects.FIRST_NODE,
+    "service_configuration": Affects.FIRST_NODE,
+    "service_identity": Affects.FIRST_NODE,
+    "service_subject_name": Affects.FIRST_NODE,
+    "ccf_version": Affects.NEW_PODS,
+    "certificates": Affects.NEW_PODS,
+    "image_pull_policy": Affects.NEW_PODS,
+    "image_pull_secrets": Affects.NEW_PODS,
+    "service_data": Affects.NEW_PODS,
+    "attestation": Affects.RUNNING_NODES,
+    "client_connection_timeout": Affects.RUNNING_NODES,
+    "client_interface": Affects.RUNNING_NODES,
+    "command": Affects.RUNNING_NODES,
+    "consensus": Affects.RUNNING_NODES,
+    "dns_suffix": Affects.RUNNING_NODES,
+    "enclave": Affects.RUNNING_NODES,
+    "env": Affects.RUNNING_NODES,
+    "extra_interfaces": Affects.RUNNING_NODES,
+    "historical_cache_soft_limit": Affects.RUNNING_NODES,
+    "identity_history_fetch": Affects.RUNNING_NODES,
+    "idle_connection_timeout": Affects.RUNNING_NODES,
+    "ignore_first_sigterm": Affects.RUNNING_NODES,
+    "image": Affects.RUNNING_NODES,
+    "jwt": Affects.RUNNING_NODES,
+    "ledger": Affects.RUNNING_NODES,
+    "ledger_signatures": Affects.RUNNING_NODES,
+    "log_format": Affects.RUNNING_NODES,
+    "log_level": Affects.RUNNING_NODES,
+    "memory": Affects.RUNNING_NODES,
+    "node_data": Affects.RUNNING_NODES,
+    "node_to_node_message_limit": Affects.RUNNING_NODES,
+    "slow_io_logging_threshold": Affects.RUNNING_NODES,
+    "tick_interval": Affects.RUNNING_NODES,
+    "worker_threads": Affects.RUNNING_NODES,
+    "confidential": {
+        "allow_virtual": Affects.NO_NODE,
+        "platform": Affects.RUNNING_NODES,
+        "security_policy": Affects.RUNNING_NODES,
+    },
+    "pods": {
+        "accepted_zones": Affects.NO_NODE,
+        "helper_resources": Affects.NO_NODE,
+        "host_spread": Affects.NEW_PODS,
+        "priority_class_name": Affects.NEW_PODS,
+        "topology_spread_constraints": Affects.NEW_PODS,
+        "zone_spread": Affects.NEW_PODS,
+        "annotations": Affects.RUNNING_NODES,
+        "labels": Affects.RUNNING_NODES,
+        "node_selector": Affects.RUNNING_NODES,
+        "resources": Affects.RUNNING_NODES,
+        "run_as_user": Affects.RUNNING_NODES,
+        "runtime_class_name": Affects.RUNNING_NODES,
+        "se_linux_options": Affects.RUNNING_NODES,
+        "security_context": Affects.RUNNING_NODES,
+        "service_account_name": Affects.RUNNING_NODES,
+        "sidecars": Affects.RUNNING_NODES,
+        "supplemental_groups": Affects.RUNNING_NODES,
+        "tolerations": Affects.RUNNING_NODES,
+        "user_assignment": Affects.RUNNING_NODES,
+        "volume_mounts": Affects.RUNNING_NODES,
+        "volumes": Affects.RUNNING_NODES,
+    },
+    "snapshots": {
+        "keep": Affects.NO_NODE,
+        "time_interval": Affects.NO_NODE,
+        "tx_count": Affects.RUNNING_NODES,
+    },
+    "storage": {
+        "retention": Affects.NO_NODE,
+        "scrub_interval": Affects.NO_NODE,
+        "access_mode": Affects.VOLUMES,
+        "size": Affects.VOLUMES,
+        "storage_class_name": Affects.VOLUMES,
+        "durability": Affects.RUNNING_NODES,
+    },
 }
-"""The spec fields that do not affect the pod of a joining or recovering node, apart from `storage.durability`."""
+"""What each spec field affects. A section whose fields differ has a row for each of them.
 
-_NEW_POD_FIELDS = {"image_pull_policy", "image_pull_secrets", "certificates", "ccf_version", "service_data"}
-"""The spec fields that affect only new pods. Changing them does not replace running nodes."""
+Never change the row of a released field. The digests are stored, so an operator upgrade would then find the nodes of
+every network that sets the field outdated.
+"""
 
-_PVC_FIELDS = {"size", "storage_class_name", "access_mode"}
-"""The fields of `spec.storage` that affect PVCs."""
+_SECTIONS = {name: rows for name, rows in SPEC_FIELDS.items() if not isinstance(rows, Affects)}
 
-_FOR_THE_OPERATOR = {
-    "snapshots": {"keep", "time_interval"},
-    "storage": {"scrub_interval", "retention"},
-    "pods": {"helper_resources", "accepted_zones"},
-    "confidential": {"allow_virtual"},
-}
-"""The nested fields that only the operator uses, or whose change replaces no node."""
-
-_FOR_THE_SCHEDULER = {"pods": {"host_spread", "zone_spread", "topology_spread_constraints", "priority_class_name"}}
-"""The nested fields that affect only scheduling, and so do not affect a scheduled pod."""
+_IN_REVISION_DIGEST = {Affects.RUNNING_NODES}
+_IN_POD_SPEC_DIGEST = _IN_REVISION_DIGEST | {Affects.NEW_PODS}
+_IN_FIRST_NODE_DIGEST = _IN_POD_SPEC_DIGEST | {Affects.FIRST_NODE, Affects.VOLUMES}
 
 _PLANNED = {
     "planned_at",
@@ -82,7 +162,7 @@ _PLANNED = {
 
 def pod_spec_digest(spec: CCFNetworkSpec) -> str:
     """Return the digest of all spec fields that affect pods."""
-    return digest(_node_fields(spec, _NON_POD_FIELDS))
+    return digest(_covered_fields(spec, _IN_POD_SPEC_DIGEST))
 
 
 def revision_digest(spec: CCFNetworkSpec) -> str:
@@ -94,7 +174,7 @@ def revision_digest(spec: CCFNetworkSpec) -> str:
 
 
 def _revision_fields(spec: CCFNetworkSpec) -> dict[str, Any]:
-    return _without_parts(_node_fields(spec, _NON_POD_FIELDS | _NEW_POD_FIELDS), _FOR_THE_SCHEDULER)
+    return _covered_fields(spec, _IN_REVISION_DIGEST)
 
 
 def pod_settings_digest(spec: CCFNetworkSpec) -> str:
@@ -125,18 +205,17 @@ def with_settings(spec: CCFNetworkSpec, settings: str | None) -> CCFNetworkSpec:
     if settings is None:
         return spec
     fields = spec.model_dump(mode="json", exclude_defaults=True)
-    divided = {*_FOR_THE_OPERATOR, *_FOR_THE_SCHEDULER}
     fields.get("storage", {}).pop("durability", None)
     for name, value in _revision_fields(spec).items():
         all_parts = fields.pop(name, {})
-        if name in divided:
+        if name in _SECTIONS:
             fields[name] = {part: kept for part, kept in all_parts.items() if part not in value}
     try:
         stored = dict(json.loads(settings))
         if "confidential" not in stored:  # `allow_virtual` alone is not a valid section
             fields.pop("confidential", None)
         for name, value in stored.items():
-            fields[name] = {**fields.get(name, {}), **value} if name in divided else value
+            fields[name] = {**fields.get(name, {}), **value} if name in _SECTIONS else value
         if fields.get("image") != spec.image:
             fields.pop("ccf_version", None)
         return CCFNetworkSpec.model_validate(fields).with_default_durability(periodic=spec.periodic_by_default)
@@ -169,27 +248,27 @@ def without_new_sidecars(spec: CCFNetworkSpec, current: CurrentRevision) -> CCFN
 
 def first_node_digest(spec: CCFNetworkSpec, inputs: SpecReferences) -> str:
     """Return the digest of all inputs of a first node. The node count and the recovery settings do not count."""
-    fields = _node_fields(spec, {"nodes", "recovery", "governance", "services", "network_policy", "restore", "rollout"})
+    fields = _covered_fields(spec, _IN_FIRST_NODE_DIGEST)
     inputs = inputs.as_written or inputs  # released operators recorded digests of the files as they were written
     members = [[m.name, m.certificate, m.encryption_public_key, m.data, m.recovery_role] for m in inputs.members]
     return digest([fields, inputs.constitution, members])
 
 
-def _node_fields(spec: CCFNetworkSpec, without: Set[str]) -> dict[str, Any]:
-    """Return the spec's non-default fields, except for `without` and the fields that affect no node."""
-    excluded = {*without, *_OPERATOR_FIELDS}
-    values = spec.model_dump(mode="json", exclude=excluded, exclude_defaults=True)
-    storage = {name: value for name, value in values.get("storage", {}).items() if name != "durability"}
+def _covered_fields(spec: CCFNetworkSpec, covered: Set[Affects]) -> dict[str, Any]:
+    """Return the spec's non-default fields whose row in `SPEC_FIELDS` is one of `covered`."""
+    left_out = {name for name, row in SPEC_FIELDS.items() if isinstance(row, Affects) and row not in covered}
+    values = spec.model_dump(mode="json", exclude=left_out, exclude_defaults=True)
+
+    # The durability in effect counts, whether the spec sets it or it is the network's default.
+    storage = values.setdefault("storage", {})
+    storage.pop("durability", None)
     if spec.durability is not Durability.NONE:  # None must have the digest that it had before the field existed.
         storage["durability"] = spec.durability.value
-    return _without_parts({**values, "storage": storage}, _FOR_THE_OPERATOR)
 
-
-def _without_parts(values: dict[str, Any], left_out: Mapping[str, Set[str]]) -> dict[str, Any]:
-    """Remove the nested fields in `left_out`, and then any field that is empty."""
-    for field, parts in left_out.items():
-        if field in values:
-            values[field] = {name: value for name, value in values[field].items() if name not in parts}
+    for name, rows in _SECTIONS.items():
+        section = values.get(name, {})
+        values[name] = {part: value for part, value in section.items() if rows[part] in covered}
+    # A section with nothing left must have the same digest as an absent one.
     return {name: value for name, value in values.items() if value != {}}
 
 
@@ -266,4 +345,5 @@ def _secrets(spec: CCFNetworkSpec) -> list[str]:
 
 def storage_digest(spec: CCFNetworkSpec) -> str:
     """Return the digest of the storage settings that affect PVCs."""
-    return digest(spec.storage.model_dump(mode="json", include=_PVC_FIELDS, exclude_defaults=True))
+    pvc_fields = {name for name, row in _SECTIONS["storage"].items() if row is Affects.VOLUMES}
+    return digest(spec.storage.model_dump(mode="json", include=pvc_fields, exclude_defaults=True))

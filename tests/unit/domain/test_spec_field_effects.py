@@ -15,7 +15,7 @@ from pydantic import BaseModel
 
 from ccf_operator.api.durability import Durability
 from ccf_operator.api.spec import CCFNetworkSpec
-from ccf_operator.domain.spec_digests import revision_digest
+from ccf_operator.domain.spec_digests import SPEC_FIELDS, Affects, revision_digest
 from support.domain.given import spec
 
 REPLACES_NODES = {
@@ -130,12 +130,9 @@ Decide whether a change of spec.{field} must replace every running node.
 
 If it must, because a node or its pod reads the value only at startup, add the field to REPLACES_NODES in this file.
 
-If it must not, add it to KEEPS_NODES, and make sure that a set in domain/spec_digests.py leaves it out:
-  _OPERATOR_FIELDS    a top-level field that only the operator reads
-  _NON_POD_FIELDS     a top-level field that the first node needs to create the service
-  _NEW_POD_FIELDS     a top-level field that new pods use, while running nodes can keep the old value
-  _FOR_THE_OPERATOR   a field of a section that only the operator reads
-  _FOR_THE_SCHEDULER  a field of a section that only affects where a new pod runs
+If it must not, add it to KEEPS_NODES.
+
+SPEC_FIELDS in domain/spec_digests.py must agree: only a field whose row is Affects.RUNNING_NODES replaces nodes.
 
 Then describe the effect in docs/reference/spec-changes.md. You cannot change the decision after a release, because an
 operator upgrade would then replace the nodes of every network that sets the field."""
@@ -190,3 +187,15 @@ def test_spec_field_is_classified_and_the_revision_digest_agrees(field: str) -> 
 
 def test_classification_has_no_unknown_or_redundant_field() -> None:
     assert (REPLACES_NODES | KEEPS_NODES) - set(spec_fields()) == set()
+
+
+def test_every_spec_field_has_a_row_in_the_table() -> None:
+    assert set(SPEC_FIELDS) == set(CCFNetworkSpec.model_fields)
+
+
+@pytest.mark.parametrize("name", [name for name, row in SPEC_FIELDS.items() if not isinstance(row, Affects)])
+def test_every_field_of_a_divided_section_has_a_row_in_the_table(name: str) -> None:
+    section, rows = section_model(name), SPEC_FIELDS[name]
+    assert section is not None
+    assert not isinstance(rows, Affects)
+    assert set(rows) == set(section.model_fields)

@@ -51,28 +51,34 @@ async def confirm_idle(reconciler: Reconciler, cached: CachedReads) -> Result | 
     """
     began = time.monotonic()
     if reconciler.withheld() is not None:
-        return None
+        return None  # A normal reconcile reports why no network may be reconciled.
     raw = await cached.shown(labels.KIND, reconciler.namespace, reconciler.name)
-    if raw is None or raw["metadata"]["uid"] != reconciler.uid or not has_finalizer(raw):
-        return None
+    if raw is None or raw["metadata"]["uid"] != reconciler.uid:
+        return None  # The cache may lag, so only the API server can tell that the network is gone.
+    if not has_finalizer(raw):
+        return None  # Adding the finalizer is a write.
     version = resource_version(raw)
-    if reconciler.read_version not in ("", version) or reconciler.status_writer.needs_rewrite(raw):
-        return None
+    if reconciler.read_version not in ("", version):
+        return None  # The network has changed since the last reconcile, or the cache is behind that reconcile.
+    if reconciler.status_writer.needs_rewrite(raw):
+        return None  # The deprecated fields that older plugins read must be written.
     try:
         with reconciler.observer.reading_from(cached):
             observation = await reconciler.observe(raw)
     except Unreadable:
-        return None
+        return None  # A normal reconcile reports what cannot be read.
     with tracing.span("decide"):
         plan = reconciler.decide(observation)
     steady = steady_network(ReadOnlyContext(observation, plan.status))
-    if steady is None or to_wire(plan.status) != to_wire(observation.status):
-        return None
+    if steady is None:
+        return None  # The network is unhealthy or has work in progress, which the node monitor alone would not advance.
+    if to_wire(plan.status) != to_wire(observation.status):
+        return None  # The status must change, and no written status may depend on the cache.
     for effect in plan.effects:
         if not await reconciler.executor.is_cached_as_done(effect, observation, cached):
-            return None
+            return None  # The effect may have to be executed, and no action may depend on the cache.
     if reconciler.watched_version != version:
-        return None
+        return None  # The watch has delivered another version, for example while this check was waiting.
     reconciler.status_writer.check_read(raw)
     reconciler.record_metrics(observation, plan.status)
     reconciler.read_version = version

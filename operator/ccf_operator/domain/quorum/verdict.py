@@ -113,7 +113,7 @@ def verdict_events(before: QuorumStatus, quorum: QuorumStatus) -> Iterator[Event
 
 
 def is_same_participation(status: NetworkStatus, stored: str, current: QuorumEvidence) -> bool:
-    """Return whether a description that release 7e05a18 stored means the same as the current evidence.
+    """Return whether a description that the first 0.1.0 release stored means the same as the current evidence.
 
     That release stored no `state`. The match keeps an upgrade from restarting the quorum loss window. The strings are
     stored data, and must not change.
@@ -187,7 +187,7 @@ def _participation(context: ReadOnlyContext, observed: ServiceView, node: str) -
         unreported = unreported_state(record, context.pod(record))
         if unreported is not None:
             return Participation.NOT_REPORTED, join_sentences("The node does not respond.", unreported)
-        # The kubectl plugin of release 7e05a18 compares this text, so it must not change.
+        # The kubectl plugin of the first 0.1.0 release compares this text, so it must not change.
         return Participation.SILENT, "no answer"
     primary = answers.consensus.primary_id
     if primary is None:

@@ -37,7 +37,7 @@ def choice_token(uid: str, attempt: Attempt, assessment: LossAssessment) -> str:
 
 
 def earlier_choice_token(uid: str, attempt: Attempt, assessment: LossAssessment) -> str | None:
-    """Return the approval token that operator release 7e05a18 showed for the same candidate and possible data loss.
+    """Return the approval token that the first 0.1.0 release showed for the same candidate and possible data loss.
 
     That release computed the digest from the text that describes the loss. The operator still accepts this token, so
     that an approval given before or during an operator upgrade stays valid. Return None for a loss that the release

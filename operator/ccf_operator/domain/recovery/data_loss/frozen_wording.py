@@ -1,4 +1,4 @@
-"""Keeps the wording of `status.attempt.possibleLoss` from operator release 7e05a18. NEVER CHANGE THIS TEXT.
+"""Keeps the wording of `status.attempt.possibleLoss` from the first 0.1.0 release. NEVER CHANGE THIS TEXT.
 
 That release built approval tokens from a digest of these sentences. If one character changes, an approval that was
 given before an upgrade becomes invalid in the middle of a recovery. Only `tokens.earlier_choice_token` uses this

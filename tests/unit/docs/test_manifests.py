@@ -23,13 +23,15 @@ SPECS = {
     labels.BACKUP_KIND: CCFBackupSpec,
     labels.SCHEDULE_KIND: CCFBackupScheduleSpec,
 }
+README = "../README.md"
 LITERAL_HERE_DOCUMENT = re.compile(r"<<'EOF'[^\n]*\n(.*?)^EOF$", re.DOTALL | re.MULTILINE)
 
 
 def manifests():
     """Yield the manifests in YAML blocks, and in here-documents that the shell does not expand."""
-    for page in sorted((ROOT / "docs").rglob("*.md")):
-        for block in blocks(str(page.relative_to(ROOT / "docs"))):
+    pages = sorted(str(page.relative_to(ROOT / "docs")) for page in (ROOT / "docs").rglob("*.md"))
+    for page in [README, *pages]:
+        for block in blocks(page):
             for text in [block.text] if block.language == "yaml" else LITERAL_HERE_DOCUMENT.findall(block.text):
                 if re.search(rf"^apiVersion: {re.escape(labels.GROUP)}/", text, re.MULTILINE):
                     for document in filter(None, yaml.safe_load_all(text)):
@@ -48,8 +50,17 @@ def test_the_manifest_is_valid(manifest):
     validate(manifest)
 
 
-def test_manifests_are_found_in_the_pages():
-    assert any(found.id.startswith("operate/backup-storage.md") for found in manifests())
+@pytest.mark.parametrize("page", [README, "operate/backup-storage.md"])
+def test_manifests_are_found_in_the_pages(page):
+    assert any(found.id.startswith(page) for found in manifests())
+
+
+def test_readme_shows_the_columns_that_kubectl_prints():
+    crd = yaml.load((ROOT / "crds/ccf.dev_ccfnetworks.yaml").read_bytes(), yaml.CSafeLoader)
+    [version] = crd["spec"]["versions"]
+    columns = [column["name"].upper() for column in version["additionalPrinterColumns"] if not column.get("priority")]
+    [watch] = [block.text for block in blocks(README) if block.language == "console"]
+    assert watch.splitlines()[1].split() == ["NAME", *columns]
 
 
 @pytest.mark.parametrize("mistake", [{"node": 3}, {"storage": {"class": "fast"}}, {"nodes": 0}])

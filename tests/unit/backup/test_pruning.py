@@ -93,3 +93,10 @@ def test_files_stay_if_an_unreadable_archive_may_need_them(bucket, monkeypatch, 
     problem = delete_unneeded_files(bucket.store)
     assert bucket.has(OLD_FILE) is is_kept
     assert (problem is not None) is is_kept
+
+
+@pytest.mark.parametrize(("files", "is_kept"), [("1", True), ("2", False)])
+def test_old_file_stays_only_if_a_backup_needs_it(bucket, files, is_kept):
+    bucket.put("backups/current.json", dump(backup("current", files=files)))
+    assert delete_unneeded_files(bucket.store) is None
+    assert bucket.has(OLD_FILE) is is_kept

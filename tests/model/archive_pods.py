@@ -121,8 +121,7 @@ class ArchivePod:
 
     def skip_watch(self) -> None:
         """Let the watch of a claim end at its next tick, as if it had begun earlier."""
-        began_at, first_seen = self.log.watched
-        self.log.watched = (began_at - WATCH, first_seen)
+        self.log.watch = replace(self.log.watch, began_at=self.log.watch.began_at - WATCH)
 
     def kill(self) -> None:
         if self.machine is not None:

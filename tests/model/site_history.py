@@ -107,8 +107,8 @@ class Site(History):
             if self.status.promotion is None and self.now - pod.ticked_at > timedelta(seconds=10):
                 pod.signal()
         for claimer in self._unpaused_pods():
-            if claimer.log.watched is not None and claimer.ended is None:
-                began_at, _ = claimer.log.watched
+            if claimer.log.watch is not None and claimer.ended is None:
+                began_at = claimer.log.watch.began_at
                 if not any(pod.ticked_at > began_at and pod.quorum_age() is not None for pod in others):
                     claimer.skip_watch()
 

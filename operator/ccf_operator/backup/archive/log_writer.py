@@ -6,7 +6,6 @@ import time
 from bisect import bisect_right
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
-from datetime import datetime
 
 from ccf_operator.backup import manifest as manifests
 from ccf_operator.backup.archive import records, rules
@@ -14,6 +13,7 @@ from ccf_operator.backup.archive.compaction import Compactor
 from ccf_operator.backup.archive.log import LogReader, Moved
 from ccf_operator.backup.archive.record_listing import record_path
 from ccf_operator.backup.archive.records import ArchiveDamaged, Change, Claim, Handover, Head, Index, Record, Segment
+from ccf_operator.backup.archive.signals import Watch
 from ccf_operator.backup.catalog import Position
 from ccf_operator.backup.manifest import Manifest, StoredFile
 from ccf_operator.backup.object_store import ARCHIVE, BackupStore
@@ -34,8 +34,8 @@ class LogWriter(LogReader):
 
     def __init__(self, store: BackupStore, clock: Callable[[], float] = time.monotonic) -> None:
         super().__init__(store, clock)
-        self.watched: tuple[datetime, datetime] | None = None
-        """When a claim began to watch the owner's heartbeat, and the confirmation that it found then."""
+        self.watch: Watch | None = None
+        """The watch of the owner's heartbeat, after a claim has begun one."""
         self.has_created_archive = False
         """Whether this writer has tried to create record 1."""
         self._is_conditional = False

@@ -28,6 +28,16 @@ utc_now = partial(datetime.now, UTC)
 _Signal = TypeVar("_Signal", bound=Signal)
 
 
+@dataclass(frozen=True)
+class Watch:
+    """A claim's observation of the owner's heartbeat."""
+
+    began_at: datetime
+    """When the watch began, by the clock of the claiming site."""
+    first_seen: datetime
+    """The owner's last confirmation of a quorum when the watch began, by the owner's clock."""
+
+
 @dataclass
 class SignalStore:
     """The signals at one location. Both methods can raise StoreFailed."""

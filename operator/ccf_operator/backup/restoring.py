@@ -1,4 +1,8 @@
-"""Restores a backup to a volume as generation 0, from which the operator then recovers the network."""
+"""Restores a backup to a volume as generation 0, from which the operator then recovers the network.
+
+In this module, a `Manifest` describes a backup in the storage. The `origin` is the content of the manifest file in
+generation 0, which records where the generation came from.
+"""
 
 from __future__ import annotations
 
@@ -63,28 +67,52 @@ def restore(volume: Path, order: RestoreOrder, store: BackupStore, say: Say) -> 
     NewerFormat, Corrupted, StoreFailed or OSError.
     """
     check_layout(volume)
-    unfinished = volume / UNFINISHED
-    done = read_manifest(volume, 0)
-    is_same_order = done.get("restoreDigest") == order.digest and order.backup in (None, done.get("backup"))
-    if done.get("restoredFrom") and is_same_order:
+    existing_origin = read_manifest(volume, 0)
+    if _was_restored_for(order, existing_origin):
         # Do not query the backup storage. It may have a newer backup by now, and this one may have expired.
-        return report_restored(volume, done, say)
-    versions = EarlierVersions(store, say)
-    manifest, warning = _find(store, versions, order.backup, say)
-    warning = " ".join(filter(None, (warning, _archive_warning(store, manifest, say)))) or None
-    if (done.get("restoredFrom"), done.get("backup")) == (manifest.backup_uid, manifest.backup):
-        return report_restored(volume, _generation_manifest(order, manifest, warning), say)
-    if (wrong := broken_chain(manifest)) is not None:
-        raise NotRestored(f"Backup {manifest.backup} is damaged. {wrong}")
+        return report_restored(volume, existing_origin, say)
+
+    backup, choice_warning = _find(store, EarlierVersions(store, say), order.backup, say)
+    warning = _join_warnings(choice_warning, _archive_warning(store, backup, say))
+    origin = _origin(order, backup, warning)
+    if _is_copy_of(backup, existing_origin):
+        # The order has changed, but it selects the backup that the volume already holds.
+        return report_restored(volume, origin, say)
+    if (problem := broken_chain(backup)) is not None:
+        # Check this first, so that an unusable backup does not cost the volume its earlier restore.
+        raise NotRestored(f"Backup {backup.backup} is damaged. {problem}")
+
     discard_restored(volume, say)
-    shutil.rmtree(unfinished, ignore_errors=True)
+    unfinished = volume / UNFINISHED
+    shutil.rmtree(unfinished, ignore_errors=True)  # An interrupted pod may have left incomplete files.
     for directory in (unfinished, unfinished / LEDGER, unfinished / SNAPSHOTS):
         make_directory(directory)
-    survey = _fetch_and_verify(store, manifest, unfinished, say)
-    publish_generation(volume, _generation_manifest(order, manifest, warning))
+    survey = _fetch_and_verify(store, backup, unfinished, say)
+    publish_generation(volume, origin)
     with suppress(OSError):  # Without this checkpoint, the recovery only takes longer.
         write_verified(volume / VERIFIED, survey.verified)
     return _report(read_manifest(volume, 0), survey)
+
+
+def _is_restored(origin: Mapping[str, Any]) -> bool:
+    """Return whether a restore wrote the generation. A node or a follower may have written the only copy instead."""
+    return bool(origin.get("restoredFrom"))
+
+
+def _was_restored_for(order: RestoreOrder, origin: Mapping[str, Any]) -> bool:
+    """Return whether an earlier pod has completed this order."""
+    has_same_spec = origin.get("restoreDigest") == order.digest
+    has_wanted_backup = order.backup is None or order.backup == origin.get("backup")
+    return _is_restored(origin) and has_same_spec and has_wanted_backup
+
+
+def _is_copy_of(backup: Manifest, origin: Mapping[str, Any]) -> bool:
+    """Return whether the generation holds this backup. Another location can have another backup with the same name."""
+    return origin.get("restoredFrom") == backup.backup_uid and origin.get("backup") == backup.backup
+
+
+def _join_warnings(*warnings: str | None) -> str | None:
+    return " ".join(warning for warning in warnings if warning) or None
 
 
 def publish_generation(volume: Path, origin: Mapping[str, object]) -> None:
@@ -110,11 +138,13 @@ def discard_restored(volume: Path, say: Say) -> None:
     """
     if not (volume / generation(0)).exists():
         return
-    if not (read_manifest(volume, 0).get("restoredFrom") and generation_numbers(volume) == [0]):
+    origin = read_manifest(volume, 0)
+    is_unused = generation_numbers(volume) == [0]  # A node that starts from generation 0 adds a later generation.
+    if not (_is_restored(origin) and is_unused):
         raise NotRestored(f"The volume already has a directory {generation(0)} that does not come from this backup.")
-    shutil.rmtree(volume / UNFINISHED, ignore_errors=True)
-    say("discarding", backup=read_manifest(volume, 0).get("backup"))
-    shutil.rmtree(volume / VERIFIED, ignore_errors=True)
+    shutil.rmtree(volume / UNFINISHED, ignore_errors=True)  # The rename needs this name.
+    say("discarding", backup=origin.get("backup"))
+    shutil.rmtree(volume / VERIFIED, ignore_errors=True)  # The checkpoint describes the discarded ledger.
     (volume / generation(0)).rename(volume / UNFINISHED)
     sync_directory(volume)
     shutil.rmtree(volume / UNFINISHED)
@@ -146,7 +176,7 @@ def _find(store: BackupStore, versions: EarlierVersions, name: str | None, say: 
     if deleted := deleted_backups(versions.beyond(catalog), catalog):
         raise NotRestored(deleted)
     if catalog.default is not None:
-        return catalog.default, " ".join(filter(None, (default_warning(catalog), foreign_warning(catalog)))) or None
+        return catalog.default, _join_warnings(default_warning(catalog), foreign_warning(catalog))
     if not catalog.backups and not catalog.unreadable:
         empty, archive = "The location in spec.restore.source has no backups.", _archive_warning(store, None, say)
         raise NotRestored(f"{empty} {archive}" if archive else versions.with_advice(empty))
@@ -197,7 +227,7 @@ def _fetch_and_verify(store: BackupStore, manifest: Manifest, into: Path, say: S
     return replace(survey, verified=replace(survey.verified, read_at=began))
 
 
-def _generation_manifest(order: RestoreOrder, manifest: Manifest, warning: str | None) -> dict[str, object]:
+def _origin(order: RestoreOrder, manifest: Manifest, warning: str | None) -> dict[str, object]:
     """Return the content of the manifest file in the restored `gen-0` directory, which records where it came from.
 
     The format is the same as in the generations that a node's `stage` init container creates.
@@ -216,14 +246,14 @@ def _generation_manifest(order: RestoreOrder, manifest: Manifest, warning: str |
     }
 
 
-def _report(generation_manifest: Mapping[str, Any], survey: Survey) -> ScanReport:
-    """Build the report from the verified ledger and the generation's manifest. Raises NotRestored."""
-    annotation = annotate(survey, generation_manifest["network"]["uid"], generation_manifest.get("ccfVersions"))
+def _report(origin: Mapping[str, Any], survey: Survey) -> ScanReport:
+    """Build the report from the verified ledger and its origin. Raises NotRestored."""
+    annotation = annotate(survey, origin["network"]["uid"], origin.get("ccfVersions"))
     annotation.backup = RestoredBackup(
-        name=generation_manifest.get("backup"),
-        created_at=generation_manifest.get("backupCreatedAt"),
+        name=origin.get("backup"),
+        created_at=origin.get("backupCreatedAt"),
         tx_id=survey.last_signed,
-        warning=generation_manifest.get("backupWarning"),
+        warning=origin.get("backupWarning"),
     )
     return ScanReport(annotation)
 

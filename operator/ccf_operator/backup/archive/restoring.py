@@ -37,15 +37,18 @@ from ccf_operator.stage.volume_check import check_layout
 def restore_archive(volume: Path, order: RestoreOrder, store: BackupStore, say: Say) -> ScanReport:
     """Like `restore`, for an archive. It also raises ArchiveDamaged. An interrupted download is continued."""
     check_layout(volume)
-    done = read_manifest(volume, 0)
-    if (done.get("restoredFrom"), done.get("restoreDigest")) != (ARCHIVE_NAME, order.digest):
-        log = PreservedLog(store, EarlierVersions(store, say))
-        loss = _find_end(order, log)
-        if log.head is None or log.head.tx_id is None:
-            empty = "The location has no archive. To restore a backup, remove spec.restore.archive."
-            raise NotRestored(f"{empty} {loss}" if loss else log.versions.with_advice(empty))
-        discard_restored(volume, say)
-        publish_generation(volume, _download(volume, order, log, store, say, loss))
+    origin = read_manifest(volume, 0)
+    if origin.get("restoredFrom") == ARCHIVE_NAME and origin.get("restoreDigest") == order.digest:
+        # An earlier pod has completed this order. The archive may have grown since, so do not read it again.
+        return report_restored(volume, origin, say)
+    log = PreservedLog(store, EarlierVersions(store, say))
+    loss = _find_end(order, log)
+    if log.head is None or log.head.tx_id is None:
+        # Check this first, so that a wrong location does not cost the volume its earlier restore.
+        empty = "The location has no archive. To restore a backup, remove spec.restore.archive."
+        raise NotRestored(f"{empty} {loss}" if loss else log.versions.with_advice(empty))
+    discard_restored(volume, say)
+    publish_generation(volume, _download(volume, order, log, store, say, loss))
     return report_restored(volume, read_manifest(volume, 0), say)
 
 
@@ -132,18 +135,31 @@ def _cut(ledger: Path, wanted: TxID) -> None:
     lineage = read_lineage([ledger])
     files = [*lineage.committed, *lineage.tail]
     kept = [one for one in files if one.first <= wanted.seqno]
+    # The last kept file would hold the signature. The file before it only adds a suggestion to the error.
     signed = [tx_id for file in kept[-2:] for tx_id in _signatures(file)]
     if wanted not in signed:
-        before = sum(one.seqno < wanted.seqno for one in signed)
-        nearby = ", ".join(map(str, signed[max(0, before - 1) : before + 1])) or "none"
+        nearby = _nearest(signed, wanted)
         raise NotRestored(f"The archive has no signature with TxID {wanted}. Nearest signed TxIDs: {nearby}.")
-    for file in files[len(kept) :]:
+    later_files = files[len(kept) :]
+    for file in later_files:
         file.path.unlink()
-    if wanted != signed[-1]:
-        last = kept[-1]
-        write_pieces(clean_copy(last.path, wanted.seqno - last.first + 1, closed=False), ledger / "cut")
-        last.path.unlink()
-        (ledger / "cut").rename(ledger / f"ledger_{last.first}")
+    if wanted != signed[-1]:  # Otherwise, the file already ends with this signature, and a closed chunk stays closed.
+        _shorten(ledger, kept[-1], wanted.seqno)
+
+
+def _nearest(signed: list[TxID], wanted: TxID) -> str:
+    """Return the signatures on both sides of a TxID, for a message."""
+    before = sum(one.seqno < wanted.seqno for one in signed)
+    return ", ".join(map(str, signed[max(0, before - 1) : before + 1])) or "none"
+
+
+def _shorten(ledger: Path, file: LedgerFile, last_seqno: int) -> None:
+    """Replace a file with an open chunk that ends at `last_seqno`."""
+    entry_count = last_seqno - file.first + 1
+    shortened = ledger / "cut"
+    write_pieces(clean_copy(file.path, entry_count, closed=False), shortened)
+    file.path.unlink()
+    shortened.rename(ledger / f"ledger_{file.first}")
 
 
 def _signatures(file: LedgerFile) -> list[TxID]:

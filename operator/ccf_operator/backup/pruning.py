@@ -45,7 +45,11 @@ class Pruned:
 
     def failed(self, error: Exception) -> None:
         """Record a failed request."""
-        self.problem = self.problem or f"The retention policy could not delete old backups: {error}"
+        self.note(f"The retention policy could not delete old backups: {error}")
+
+    def note(self, problem: str) -> None:
+        """Record a problem, unless there is an earlier one."""
+        self.problem = self.problem or problem
 
 
 def apply_retention(order: CopyOrder, store: BackupStore, catalog: Catalog, newest: Manifest, say: Say) -> Pruned:
@@ -56,29 +60,36 @@ def apply_retention(order: CopyOrder, store: BackupStore, catalog: Catalog, newe
     """
     pruned = Pruned()
     if newest.schedule is None or order.retention is None:
-        return pruned
+        return pruned  # Only a schedule with a retention policy deletes backups.
     if any(one.problem is Problem.NEWER_FORMAT for one in catalog.skipped):  # It could depend on any other object.
         return Pruned(problem="The retention policy deletes nothing while a manifest has a newer format.")
     try:
         stored = store.objects(MANIFESTS).get(f"{newest.backup}.json")
         if stored is None:  # Another pod has expired this backup, or the storage does not list it yet.
             return pruned
-        for one in expired(
+        outdated = expired(
             catalog.backups, newest, order.retention, stored.written_at, intact=order.intact, damaged=order.damaged
-        ):
-            say("removing", backup=one.backup)
-            is_protected = True
-            with pruned.attempt():
-                is_protected = store.expire_manifest(one)
-                pruned.removed.append(one.backup)
-            if not is_protected:  # Before the deletion, this would add a locked object in every attempt.
-                store.restart_grace(one)
+        )
+        for backup in outdated:
+            say("removing", backup=backup.backup)
+            _expire(store, backup, pruned)
             if len(pruned.removed) == MAX_REMOVED:
-                break
+                break  # The operator learns only from the report which backups have expired.
         _delete_unneeded(store, store.files(), grace_reference(newest, stored.written_at), pruned)
     except (StoreFailed, OSError) as error:  # The new backup is still complete.
         pruned.failed(error)
     return pruned
+
+
+def _expire(store: BackupStore, backup: Manifest, pruned: Pruned) -> None:
+    """Delete a backup's manifest, and give its files the whole grace period."""
+    has_stale_grace = False
+    with pruned.attempt():
+        started_grace = store.expire_manifest(backup)
+        has_stale_grace = not started_grace  # An earlier attempt started it, but could not delete the manifest.
+        pruned.removed.append(backup.backup)
+    if has_stale_grace:  # Before the deletion, this would add a locked object in every attempt.
+        store.restart_grace(backup)
 
 
 def delete_unneeded_files(store: BackupStore) -> str | None:
@@ -103,26 +114,32 @@ def _delete_unneeded(store: BackupStore, stored: FileListing, now: datetime, pru
     expired_objects = store.objects(EXPIRED)
     recent_keys = {key for key, one in expired_objects.items() if now - one.written_at <= GRACE}
     recent = read_expired(store, recent_keys)
-    if unreadable := (*current.unreadable, *recent.unreadable):
-        why = f"The retention policy deletes no ledger files until you repair or delete {unreadable[0].key}."
-        pruned.problem = pruned.problem or why
+    old_keys = expired_objects.keys() - recent_keys
+
+    if unreadable := (*current.unreadable, *recent.unreadable):  # Such a backup may need any file.
+        pruned.note(f"The retention policy deletes no ledger files until you repair or delete {unreadable[0].key}.")
     elif unused := unreferenced(stored, [*current.backups, *recent.backups], now):
-        for digest in _without_archived(store, unused, now, pruned):
+        for digest in _unused_by_archive(store, unused, now, pruned):
             with pruned.attempt():
                 store.remove_file(digest)
+
     # An object that cannot be read stays, because it may belong to another tool.
-    for one in read_expired(store, expired_objects.keys() - recent_keys).backups:
+    for one in read_expired(store, old_keys).backups:
         with pruned.attempt(optional=True):  # This object is young, and some servers report a lock as AccessDenied.
             store.forget_expired(one.backup)
 
 
-def _without_archived(store: BackupStore, unused: FileListing, now: datetime, pruned: Pruned) -> Iterable[str]:
+def _unused_by_archive(store: BackupStore, unused: FileListing, now: datetime, pruned: Pruned) -> Iterable[str]:
+    """Return the digests in `unused` that the location's archive does not need. Return none if that is unknown."""
     try:
         return unreferenced(unused, LogReader(store).needed_indexes(), now)
     except (StoreFailed, ValueError) as error:
         is_denied = isinstance(error, StoreFailed) and error.is_refusal
-        if is_denied and all(key != MARKER for key, _ in store.each_object(FILES)):
-            return unused
-        why = f"The retention policy deletes no ledger files while it cannot read the archive. {error}"
-        pruned.problem = pruned.problem or why
+        if is_denied and not _has_archive_marker(store):
+            return unused  # The bucket's policy covers only the backups, and no archive uses these files.
+        pruned.note(f"The retention policy deletes no ledger files while it cannot read the archive. {error}")
         return []
+
+
+def _has_archive_marker(store: BackupStore) -> bool:
+    return any(key == MARKER for key, _ in store.each_object(FILES))

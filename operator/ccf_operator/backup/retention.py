@@ -39,20 +39,28 @@ def expired(
     production. Damaged backups do not take the place of others, and the furthest verified backup always stays.
     """
     position = Position.of(newest)
-    older = furthest_first(
-        one
-        for one in manifests
-        if (one.schedule, one.network_uid) == (newest.schedule, newest.network_uid)
-        and one.backup != newest.backup
-        and position.contains(Position.of(one))
-    )
-    usable = [newest, *(one for one in older if one.backup not in damaged)]
-    verified = [one for one in usable if one.was_verified or one.backup in intact]
-    kept = verified[:1]
-    for backups in ([newest, *older], usable):
-        kept += [*backups[: retention.keep_last], *_daily(backups, retention.keep_daily, stored_at)]
-    names = {one.backup for one in kept}
-    return [one for one in reversed(older) if one.backup not in names]
+    siblings = (one for one in manifests if _is_sibling(one, newest))
+    older = furthest_first(one for one in siblings if position.contains(Position.of(one)))
+    undamaged = [newest, *(one for one in older if one.backup not in damaged)]
+    verified = [one for one in undamaged if one.was_verified or one.backup in intact]
+    kept = [
+        *verified[:1],
+        *_selected_by(retention, [newest, *older], stored_at),  # Damage does not make a backup expire earlier.
+        *_selected_by(retention, undamaged, stored_at),
+    ]
+    kept_names = {one.backup for one in kept}
+    return [one for one in reversed(older) if one.backup not in kept_names]
+
+
+def _is_sibling(other: Manifest, newest: Manifest) -> bool:
+    """Return whether `other` is another backup of the same schedule and the same network."""
+    has_same_source = other.schedule == newest.schedule and other.network_uid == newest.network_uid
+    return has_same_source and other.backup != newest.backup
+
+
+def _selected_by(retention: Retention, backups: Sequence[Manifest], stored_at: datetime | None) -> list[Manifest]:
+    """Return the backups that `keepLast` or `keepDaily` keeps. `backups` is sorted, furthest first."""
+    return [*backups[: retention.keep_last], *_daily(backups, retention.keep_daily, stored_at)]
 
 
 def _daily(backups: Sequence[Manifest], count: int, stored_at: datetime | None) -> list[Manifest]:
@@ -70,7 +78,10 @@ def _daily(backups: Sequence[Manifest], count: int, stored_at: datetime | None) 
         neighbours = [one for one, _ in runs[max(0, index - 1) : index + 2]]
         in_future = stored_at is not None and day > (stored_at + GRACE).astimezone(UTC).date()
         in_order = neighbours[0] >= day >= neighbours[-1]
-        (trusted if in_order and not in_future else doubtful).append(furthest)
+        if in_order and not in_future:
+            trusted.append(furthest)
+        else:
+            doubtful.append(furthest)
     return [*trusted, *doubtful[:count]]
 
 
@@ -90,6 +101,8 @@ def grace_reference(newest: Manifest, stored_at: datetime) -> datetime:
 def unreferenced(stored: FileListing, manifests: Iterable[Manifest], now: datetime) -> FileListing:
     """Return the stored files that none of the manifests references and that are older than the grace period."""
     unused = FileListing((digest, file) for digest, file in stored.items() if now - file.written_at > GRACE)
-    for file in files_of(manifests) if unused else ():
+    if not unused:
+        return unused  # This avoids reading the file lists, which can be long.
+    for file in files_of(manifests):
         unused.pop(file.digest, None)
     return unused

@@ -146,7 +146,7 @@ class Follower:
         """Raise ArchiveDamaged if the archive lacks transactions of the volume, even in its abandoned branches."""
         own = self._reached
         if own.last_signed is None:
-            return
+            return  # The volume has nothing to lose.
         if not any(end_of_service(self._log, end, own.service_key) >= own.signed_seqno for end in self._branches(head)):
             raise ArchiveDamaged(
                 f"The archive does not contain TxID {own.last_signed} of this volume. The location is still being "
@@ -163,16 +163,24 @@ class Follower:
 def _is_final(head: Head, order: ArchiveOrder) -> bool:
     """Return whether the archive has reached the ordered TxID, or ends with the claim that the follower waits for."""
     if order.tx_id is not None and head.service == order.service and head.seqno >= order.tx_id.seqno:
-        return True
-    return head.ownership.is_recovering and head.ownership.owner.uid == order.site.uid and head.attempt >= order.attempt
+        return True  # The service must match, because another branch can have the same seqno.
+    ends_with_claim = head.ownership.is_recovering
+    is_own_claim = head.ownership.owner.uid == order.site.uid
+    is_current_attempt = head.attempt >= order.attempt
+    return ends_with_claim and is_own_claim and is_current_attempt
 
 
 def _prepare(volume: Path, order: ArchiveOrder) -> None:
+    """Create generation 0 on an empty volume. Raises NotRestored if the volume has anything but a follower's copy."""
     check_layout(volume)
-    if not (numbers := generation_numbers(volume)):
-        shutil.rmtree(volume / UNFINISHED, ignore_errors=True)
+    numbers = generation_numbers(volume)
+    if not numbers:
+        shutil.rmtree(volume / UNFINISHED, ignore_errors=True)  # An interrupted pod may have left this directory.
         make_directory(volume / UNFINISHED)
         network = {"name": order.network, "namespace": order.namespace, "uid": order.site.uid}
         publish_generation(volume, {"network": network, "volume": order.volume, FOLLOWS_ARCHIVE: True})
-    elif numbers != [0] or not read_manifest(volume, 0).get(FOLLOWS_ARCHIVE):
+        return
+    # A follower replaces and deletes files in generation 0. A node's later generation depends on those files.
+    is_followers_copy = numbers == [0] and read_manifest(volume, 0).get(FOLLOWS_ARCHIVE)
+    if not is_followers_copy:
         raise NotRestored(f"Volume {order.volume} has a ledger that a node or a restore wrote. It is left unchanged.")

@@ -100,13 +100,16 @@ class LocalLedger:
         self.survey = survey
 
     def _close_chunk(self, seqno: int) -> None:
-        (copy := self.directory / "closing").unlink(missing_ok=True)
+        """Replace the open chunk with a closed one that ends at `seqno`."""
+        copy = self.directory / "closing"
+        copy.unlink(missing_ok=True)  # An interrupted process may have left this file.
         write_pieces(clean_copy(self._open_path, seqno - self._open_chunk + 1, closed=True), copy)
         path = copy.replace(f"{self._open_path}-{seqno}.committed")
         chunk = LedgerFile(self.directory, path.name, self._open_chunk, seqno, committed=True, recovery=False)
-        if not (survey := survey_lineage(Lineage((chunk,), ()), verified=self.closed)).sound:
+        survey = survey_lineage(Lineage((chunk,), ()), verified=self.closed)
+        if not survey.sound:  # The entries were verified before they were written.
             raise OSError(f"The volume has corrupted a file. {' '.join(survey.problems)}")
-        sync_directory(self.directory)
+        sync_directory(self.directory)  # The closed chunk must be durable before the open one is deleted.
         self._open_path.unlink()
         self._start_chunk(survey.verified, seqno + 1)
         if self.closed.skipped % (1 + self.closed.skipped // ROWS_PER_CHUNK) == 0:
@@ -127,11 +130,12 @@ class LocalLedger:
         if self._is_trimmed:
             return
         kept = {file.name for file in self.closed.files}
-        if self._open_size > FILE_HEADER:
+        has_open_entries = self._open_size > FILE_HEADER
+        if has_open_entries:
             kept.add(self._open_path.name)
-            os.truncate(self._open_path, self._open_size)
+            os.truncate(self._open_path, self._open_size)  # The rest is a torn write or another branch.
             sync_file(self._open_path)
-        sync_directory(self.directory)
+        sync_directory(self.directory)  # The kept files must be durable before the files that they replace are deleted.
         keep_only(self.directory, kept)
         self._is_trimmed = True
 

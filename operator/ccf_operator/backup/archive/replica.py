@@ -12,6 +12,7 @@ from dataclasses import replace
 from io import BytesIO
 from math import inf
 from pathlib import Path
+from typing import NamedTuple
 
 from ccf_operator.backup.archive.local_ledger import LocalLedger, keep_only
 from ccf_operator.backup.archive.log import LogReader, Moved
@@ -43,6 +44,14 @@ def end_of_service(log: LogReader, head: Head, service: str | None) -> int:
     return Position.of(manifest).end_of(head.services.index(service) + 1)
 
 
+class _IndexVersion(NamedTuple):
+    """The fields of a head that change when the archive gets other closed chunks."""
+
+    service: str | None
+    number: int | None
+    seqno: int
+
+
 class Replica:
     """The copy in `directory`, which has the layout of a generation. Only verified data replaces its files.
 
@@ -60,7 +69,7 @@ class Replica:
         self._is_resumed = False
         self._compared: defaultdict[Path, dict[int, StoredFile | None]] = defaultdict(dict)
         """What each file was found to be, by its directory and the `hash` of its name."""
-        self._installed: tuple[str | None, int | None, int] | None = None
+        self._installed: _IndexVersion | None = None
         self._applied: Head | None = None
         self._wanted_snapshots: list[StoredFile] = []
         self.manifest: Manifest | None = None
@@ -129,13 +138,15 @@ class Replica:
             raise ArchiveDamaged("The archived ledger does not have the Merkle root that the handover records.")
 
     def _install_index(self, head: Head, until: float) -> None:
-        if self._installed == (index := (head.service, head.index, head.indexed_seqno)):
+        index = _IndexVersion(head.service, head.index, head.indexed_seqno)
+        if self._installed == index:
             return
         try:
             self._install_chunks(head, until)
             self.warning = None
         except (ArchiveDamaged, Archived) as damage:
-            if not self._is_resumed or self.survey.service_key != head.service or self._seqno < head.indexed_seqno:
+            has_indexed_entries = self.survey.service_key == head.service and self._seqno >= head.indexed_seqno
+            if not (self._is_resumed and has_indexed_entries):  # Only a verified copy can do without the index.
                 raise
             self.warning = f"{damage} This volume already has the transactions."
         self._installed = index
@@ -146,16 +157,19 @@ class Replica:
         if manifest is not None and (problem := broken_chain(manifest)):
             raise ArchiveDamaged(f"The archive's index is damaged. {problem}")
         stored = manifest.chunks if manifest is not None else ()
+        # Up to this seqno, the copy and the archive have the same entries. Later ones may be from another branch.
         shared = min(self._seqno, end_of_service(self._log, head, self.survey.service_key))
         closed = {file.name for file in self._local.closed.files}
         is_closed = [file.name in closed for file in stored]
         del closed  # The next steps need the memory.
-        if not (self._is_resumed and shared >= head.indexed_seqno and all(is_closed)):
-            missing = [
-                file
-                for file, chunk, is_known in zip(stored, chunk_files(stored, self._ledger), is_closed, strict=True)
-                if chunk.first <= until and not ((is_known and chunk.first <= shared) or self._has(chunk.path, file))
-            ]
+        has_all_chunks = self._is_resumed and shared >= head.indexed_seqno and all(is_closed)
+        if not has_all_chunks:
+            missing: list[StoredFile] = []
+            for file, chunk, was_verified in zip(stored, chunk_files(stored, self._ledger), is_closed, strict=True):
+                is_wanted = chunk.first <= until
+                is_shared = was_verified and chunk.first <= shared
+                if is_wanted and not is_shared and not self._has(chunk.path, file):
+                    missing.append(file)
             self._local.continue_from(self._replace_chunks(head, stored, missing, until).verified)
             if self._is_resumed:
                 self._local.recover_tail()
@@ -163,15 +177,20 @@ class Replica:
         self._wanted_snapshots = list(manifest.snapshots) if manifest is not None else []
 
     def _replace_chunks(self, head: Head, stored: Sequence[StoredFile], new: list[StoredFile], until: float) -> Survey:
-        keep_only(self._incoming, names := {file.name for file in new})
+        """Download the chunks `new`, and move them into the ledger only if all of `stored` is sound with them."""
+        names = {file.name for file in new}
+        keep_only(self._incoming, names)  # Other files are downloads for an earlier index.
         chunks = [
             chunk._replace(directory=self._incoming) if chunk.name in names else chunk
             for chunk in chunk_files(stored, self._ledger)
             if chunk.first <= until
         ]
         del names
-        verified = self._local.closed.matching_metadata(chunks[: list(stored).index(new[0]) + 1] if new else chunks)
-        verified = verified if verified.skipped else replace(verified, read_at=time.time())
+        # The checkpoint cannot vouch for any chunk after the first new one.
+        up_to_first_new = list(stored).index(new[0]) + 1 if new else len(chunks)
+        verified = self._local.closed.matching_metadata(chunks[:up_to_first_new])
+        if not verified.skipped:
+            verified = replace(verified, read_at=time.time())  # The survey reads every chunk now.
         try:
             survey = survey_while_fetching(chunks, new, self._fetch, self._say, verified)
         except ArchiveDamaged:
@@ -219,7 +238,7 @@ class Replica:
                     self.warning = unproven_snapshot([self._incoming / file.name], self.survey)
                 except (ArchiveDamaged, Archived) as damage:
                     self.warning = str(damage)
-                if self.warning is None:
+                if self.warning is None:  # The earlier snapshot stays until the ledger proves the new one.
                     (self._incoming / file.name).replace(named.path)
                     self._compared[self._snapshots] = {hash(file.name): file}
                     keep_only(self._snapshots, [file.name])

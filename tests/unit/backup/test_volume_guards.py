@@ -124,3 +124,20 @@ def test_damaged_index_replaces_no_file_of_a_follower(archive, service, damage, 
     archive.log.append_index(EAST, index.model_copy(update={"chunks": (first, wrong), "tx_id": TxID(2, 8)}))
     assert message in follower.step().problem
     assert fingerprints(archive.standby / "gen-0/ledger") == before
+
+
+def test_follower_without_the_entries_of_a_lost_index_reports_the_damage(archive, service):
+    (follower := archive.follower()).step()
+    chunk(service, 2)
+    archive.index()
+    archive.store.remove_file(archive.log.manifest(archive.log.head).chunks[-1].digest)
+    report = follower.step()
+    assert report.result is Result.DAMAGED
+    assert "ledger_5-7.committed of the archive is missing" in report.problem
+
+
+def test_follower_starts_on_a_volume_with_an_interrupted_preparation(archive):
+    (archive.standby / "restoring/ledger").mkdir(parents=True)
+    (archive.standby / "restoring/ledger/ledger_1").touch()
+    archive.follower()
+    assert names(archive.standby / "gen-0/ledger") == set()

@@ -105,8 +105,7 @@ def snapshots(*hours):
 async def test_creation_times_do_not_decide_what_is_deleted(server, schedules):
     store(server, *map(failed, range(1, 5)), *snapshots(10, 11))
     await schedules.reconcile("default", "hourly", "uid")
-    left = [path.rpartition("/")[2] for path in server.objects if f"/{labels.BACKUP_PLURAL}/" in path]
-    assert left == [name_at(at) for at in (2, 3, 4, 11)]
+    assert stored_backups(server) == [name_at(at) for at in (2, 3, 4, 11)]
     assert server.objects[SCHEDULE]["status"]["verified"]["name"] == name_at(11)
 
 
@@ -136,3 +135,44 @@ async def test_overdue_schedule_is_healthy_only_while_its_network_waits_to_open(
     server.replace(NETWORK, {"metadata": {"name": "bank"}, "status": {"phase": phase}})
     assert await schedules.reconcile("default", "hourly", "uid") > NETWORK_WAIT
     assert server.objects[SCHEDULE]["status"]["conditions"][-1]["type"] == last
+
+
+def stored_backups(server):
+    return [path.rpartition("/")[2] for path in server.objects if f"/{labels.BACKUP_PLURAL}/" in path]
+
+
+def store_volume_snapshot(server, name, backup_uid):
+    path = f"/apis/{labels.VOLUME_SNAPSHOT_API_VERSION}/namespaces/default/volumesnapshots/{name}"
+    server.replace(path, {"metadata": {"name": name, "uid": "snapshot", "labels": {labels.BACKUP_UID: backup_uid}}})
+    return path
+
+
+@pytest.mark.parametrize(("backup_uid", "is_kept"), [(name_at(10), False), ("another backup", True)])
+async def test_an_expired_backup_deletes_only_its_own_volume_snapshot(server, schedules, backup_uid, is_kept):
+    store(server, *snapshots(10, 11))
+    path = store_volume_snapshot(server, name_at(10), backup_uid)
+    await schedules.reconcile("default", "hourly", "uid")
+    assert (stored_backups(server), path in server.objects) == ([name_at(11)], is_kept)
+
+
+async def test_other_backups_are_deleted_without_permission_for_volume_snapshots(server, schedules, monkeypatch):
+    async def refuse(*_):
+        raise Forbidden("refused")
+
+    store(server, *snapshots(0, 11), *map(failed, range(1, 5)))
+    monkeypatch.setattr(Gateway, "get_volume_snapshot", refuse)
+    await schedules.reconcile("default", "hourly", "uid")
+    assert stored_backups(server) == [name_at(at) for at in (0, 11, 2, 3, 4)]
+
+
+@pytest.mark.parametrize("why", ["the CRD is withheld", "the schedule is being deleted", "another schedule made them"])
+async def test_expired_backups_are_kept_by_a_schedule_that_is_not_in_charge(server, schedules, why):
+    store(server, *snapshots(10, 11))
+    if why == "the CRD is withheld":
+        schedules.withheld = lambda: "The CRD is outdated."
+    elif why == "the schedule is being deleted":
+        server.objects[SCHEDULE]["metadata"]["deletionTimestamp"] = NOON.isoformat()
+    else:
+        server.objects[f"{OBJECTS}/{labels.BACKUP_PLURAL}/{name_at(10)}"]["spec"]["schedule"]["name"] = "daily"
+    await schedules.reconcile("default", "hourly", "uid")
+    assert stored_backups(server) == [name_at(10), name_at(11)]

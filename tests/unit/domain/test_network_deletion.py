@@ -11,7 +11,7 @@ from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.effects import AnnotateClaim, DeletePod, Effect, PublishEvent, ReleasePod, RemoveFinalizer
 from ccf_operator.domain.observation import ContainerView, PersistentVolumeView, PodView
 from ccf_operator.domain.steps.kubernetes_objects import terminate_network
-from ccf_operator.model import names
+from ccf_operator.model import labels, names
 from support.domain.given import (
     OLD,
     attempt,
@@ -99,7 +99,12 @@ def test_deletion_clears_the_governance_status() -> None:
 
 @pytest.mark.parametrize(
     ("policy", "fields", "waits"),
-    [("Delete", {}, True), ("Retain", {}, False), ("Delete", {"machine": None}, False)],
+    [
+        ("Delete", {}, True),
+        ("Retain", {}, False),
+        ("Delete", {"machine": None}, False),
+        ("Delete", {"deleting": True}, False),
+    ],
 )
 def test_the_network_stays_while_a_scanner_protects_a_ledger(policy, fields, waits) -> None:
     found = claim("v-x", deleting=True)
@@ -108,3 +113,14 @@ def test_the_network_stays_while_a_scanner_protects_a_ledger(policy, fields, wai
     draft = delete_network(scanner, claims={"v-x": found}, persistent_volumes=volumes)
     assert pod_and_finalizer_effects(draft) == ([] if waits else [RemoveFinalizer()])
     assert (f"delete pod {scanner.name}" in draft.status.next_step) is waits
+
+
+def test_terminated_pod_is_not_released_if_that_would_delete_its_ledger() -> None:
+    holder = pod("a", deleting=True, ccf=ended_container(0), labels={labels.VOLUME: "v-a"})
+    assert deletion_effects(holder, claims={"v-a": claim("v-a", deleting=True)}) == []
+
+
+@pytest.mark.parametrize("container", ["ccf", "stage"])
+def test_failed_pod_is_not_released_while_a_container_runs(container: str) -> None:
+    containers = {**STUCK, container: ContainerView(running=True)}
+    assert deletion_effects(pod("a", deleting=True, phase="Failed", **containers)) == []

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import shutil
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -171,5 +172,35 @@ def test_backfill_command_reports_a_full_disk(tmp_path: Path, monkeypatch: pytes
         code = main(["backfill", "--progress=127.0.0.1:0", *(f"--{key}={value}" for key, value in given.items())])
     told = parse_report((tmp_path / "log").read_text())
     assert (code, told and told.outcome) == (ExitCode.NO_ROOM, Outcome.NO_ROOM)
+    run_backfill(target, VolumeTransfer(source))
+    assert names(target / "gen-0" / "history") == COMMITTED
+
+
+def test_signed_snapshot_below_the_minimum_seqno_is_refused(tmp_path: Path) -> None:
+    with_snapshots(source := tmp_path / "source")
+    (target := tmp_path / "target").mkdir()
+
+    def ignore_minimum(request: HistoryRequest, generation: Path) -> bool:
+        return request.part is Part.SNAPSHOT and VolumeTransfer(source)(replace(request, least=1), generation)
+
+    history = {"leastSnapshot": 168, "joins": INTACT.service_key, "backfill": True}
+    joiner = plan(0, "Join", serviceCertificate=INTACT.service_certificate, history=history)
+    assert stage(target, joiner, silent, receive=ignore_minimum).snapshot is None
+    assert names(target / "gen-0" / "snapshots") == set()
+
+
+def test_first_file_enters_the_history_after_the_others_are_synced(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    source, target = start_from_snapshot(tmp_path)
+    synced: list[set[str]] = []
+    monkeypatch.setattr("ccf_operator.stage.backfill.sync_directory", lambda it: synced.append(names(it) - {INCOMING}))
+    run_backfill(target, VolumeTransfer(source))
+    assert synced == [COMMITTED - {"ledger_1-42.committed"}, COMMITTED]
+
+
+def test_backfill_ends_at_the_oldest_snapshot_of_the_node(tmp_path: Path) -> None:
+    source, target = start_from_snapshot(tmp_path)
+    (target / "gen-0" / "snapshots" / "snapshot_900_905.committed").write_bytes(b"")
     run_backfill(target, VolumeTransfer(source))
     assert names(target / "gen-0" / "history") == COMMITTED

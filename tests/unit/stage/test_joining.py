@@ -354,6 +354,32 @@ def test_cleanup_keeps_a_generation_that_a_node_needs(source: Path, target: Path
     assert fingerprints(generation) == before
 
 
+@pytest.mark.parametrize("missing", ["ledger", "snapshots"])
+def test_cleanup_keeps_a_half_removed_generation_as_it_is(target: Path, missing: str) -> None:
+    stage_joiner(target, 0, NO_LEDGER)
+    (target / "gen-0" / missing).rmdir()
+    before = fingerprints(target / "gen-0")
+    assert stage_joiner(target, 1, NO_LEDGER).outcome is Outcome.STAGED
+    assert fingerprints(target / "gen-0") == before
+
+
+def test_unverified_file_of_a_broken_transfer_does_not_replace_a_reused_file(target: Path) -> None:
+    old = with_snapshots(target)
+    (old / "snapshots" / "snapshot_167_174.committed").unlink()
+    first = "ledger_1-42.committed"
+
+    def receive(request: HistoryRequest, generation: Path) -> bool:
+        """Send a damaged first file. The second transfer, which is for the whole ledger, then breaks."""
+        received = generation / "history" / first
+        received.unlink(missing_ok=True)
+        shutil.copy(old / "ledger" / first, received)
+        flip_bit(received, 100)
+        return request.after > 0
+
+    assert stage_joiner(target, 1, {**OWN_LEDGER, "recentSnapshot": 43}, receive).snapshot == 42
+    assert (target / "gen-1" / "history" / first).samefile(old / "ledger" / first)
+
+
 def test_partial_file_from_an_earlier_operator_version_is_received_again(source: Path, target: Path) -> None:
     """Earlier versions gave a file its final name before it was complete."""
     generation = killed_joiner_generation(source, target)

@@ -22,6 +22,7 @@ from ccf_operator.stage.reuse import Match, judge_reuse
         pytest.param(TxID(5, 150), TxID(4, 120), Match.UNCONFIRMED, 100, id="a later view may have committed them"),
         pytest.param(None, TxID(4, 120), Match.UNCONFIRMED, 100, id="damage may hide a later view"),
         pytest.param(TxID(3, 150), TxID(4, 80), Match.UNCONFIRMED, 80, id="a later primary lacked them"),
+        pytest.param(TxID(4, 150), TxID(4, 80), Match.UNCONFIRMED, 80, id="the winner ends before them"),
     ],
 )
 def test_committed_files_are_kept_up_to_the_winners_end(last, until, match, up_to):

@@ -6,10 +6,12 @@ import os
 import shutil
 from contextlib import closing
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from ccf_operator.ccf.ledger.checkpoints import SAMPLE, SAMPLES
+from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.contract.scrub_report import ScrubReport, dump_report, parse_report
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.model.txid import TxID
@@ -18,6 +20,7 @@ from ccf_operator.stage.scrub import ScrubOrder, scrub
 from ccf_operator.stage.staging import stage
 from simulator.ledger_file import LedgerFile
 from support.ledgers.volumes import (
+    LEDGERS,
     fail_on_reading,
     fingerprints,
     flip_bit,
@@ -273,3 +276,59 @@ def test_pruning_a_generation_before_the_lineage_removes_only_snapshots(
     assert {int(name.split("_")[1]) for name in names(old / "snapshots")} == left
     assert [fingerprints(it) for it in untouched] == before
     assert (found.removed, found.generations_with_snapshots) == ((), (0, 1))
+
+
+def put_unproven_snapshots(generation: Path, *seqnos: int) -> None:
+    for seqno in seqnos:
+        (generation / "snapshots" / f"snapshot_{seqno}_{seqno + 5}.committed").write_bytes(b"")
+
+
+def test_no_snapshots_are_pruned_if_the_ledger_proves_none(tmp_path: Path) -> None:
+    generations = [put_ledger(tmp_path, number, "damaged/intact") for number in (0, 1)]
+    for generation in generations:
+        put_unproven_snapshots(generation, 13, 30)
+    scrub(tmp_path, tmp_path, ScrubOrder(1, keep_snapshots=1, whole=True, prune=[0]), silent)
+    assert [len(names(generation / "snapshots")) for generation in generations] == [2, 2]
+
+
+def test_snapshots_of_an_abandoned_branch_do_not_displace_current_ones(tmp_path: Path) -> None:
+    current = with_snapshots(tmp_path).rename(tmp_path / "gen-1")
+    put_unproven_snapshots(current, 13)
+    put_unproven_snapshots(put_ledger(tmp_path, 0, "damaged/intact"), 900)
+    scrub(tmp_path, tmp_path, ScrubOrder(1, keep_snapshots=3, whole=True, prune=[0]), silent)
+    assert "snapshot_13_18.committed" in names(current / "snapshots")
+
+
+def test_generation_that_no_node_used_is_not_marked_as_removed(tmp_path: Path) -> None:
+    (tmp_path / "gen-0").mkdir()
+    put_ledger(tmp_path, 1, "damaged/intact")
+    scrub(tmp_path, tmp_path, ScrubOrder(1, keep_snapshots=1, whole=True, remove=[0]), silent)
+    assert names(tmp_path / "gen-0") == set()
+
+
+def test_interrupted_removal_of_a_generation_is_completed(tmp_path: Path) -> None:
+    old, _current = (put_ledger(tmp_path, number, "damaged/intact") for number in (0, 1))
+    (old / "removed").touch()
+    scrub(tmp_path, tmp_path, ScrubOrder(1, keep_snapshots=1, whole=True, remove=[0]), silent)
+    assert names(old) == {"manifest.json", "removed"}
+
+
+def test_damage_that_a_second_read_does_not_confirm_is_not_reported(
+    volume: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    misread = survey([LEDGERS / "damaged" / "committed-chunk-bits-flipped" / "ledger"])
+    monkeypatch.setattr("ccf_operator.stage.scrub.survey_on_volume", lambda *_: misread)
+    assert scrub(volume, volume, ScrubOrder(0, keep_snapshots=2), silent).damage is None
+
+
+def test_missing_read_permission_is_an_error_and_not_damage(volume: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    open_file = Path.open
+
+    def refuse_ledger_files(path: Path, *arguments: Any, **options: Any) -> Any:
+        if path.name.startswith("ledger_"):
+            raise PermissionError(path)
+        return open_file(path, *arguments, **options)
+
+    monkeypatch.setattr(Path, "open", refuse_ledger_files)
+    with pytest.raises(PermissionError):
+        scrub(volume, volume, ScrubOrder(0, keep_snapshots=2), silent)

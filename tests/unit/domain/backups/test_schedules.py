@@ -157,6 +157,31 @@ def test_the_snapshot_that_reaches_furthest_never_expires(backups, expected):
     assert deleted(backups, retention={"keepLast": 1}) == expected
 
 
+def test_the_latest_verified_snapshot_never_expires():
+    backups = [snapshot(0, "2.30"), snapshot(1, "2.20"), snapshot(2, verdict="NotRead", verify="None")]
+    assert deleted(backups, retention={"keepLast": 1}) == []
+
+
+def test_the_furthest_verified_snapshot_never_expires_although_a_damaged_one_reaches_further():
+    backups = [
+        snapshot(0, "2.90"),
+        snapshot(1, "4.20", recovery_count=1),
+        snapshot(2, "4.10", recovery_count=1),
+        snapshot(3, "4.30", "Damaged", recovery_count=1),
+    ]
+    assert deleted(backups, retention={"keepLast": 1}) == []
+
+
+def test_a_damaged_snapshot_is_kept_until_a_later_one_succeeds():
+    assert deleted([snapshot(0, "2.30"), snapshot(1, "2.20", "Damaged")], retention={"keepLast": 1}) == []
+
+
+def test_an_unfinished_snapshot_never_expires():
+    complete = snapshot(1)
+    unfinished = pending(0, snapshot_source=complete.status.snapshot_source)
+    assert deleted([unfinished, complete], retention={"keepLast": 1}) == []
+
+
 def test_daily_snapshots_are_counted_by_their_scheduled_day():
     backups = [snapshot(at) for at in (1, 2, 25, 26, 49, 50)]
     assert deleted(backups, now=hour(51), retention={"keepLast": 1, "keepDaily": 2}) == [0, 1, 2, 4]

@@ -18,10 +18,10 @@ from ccf_operator.domain.cluster.deletions import (
     in_the_way,
 )
 from ccf_operator.domain.draft import Draft
-from ccf_operator.domain.observation import ClaimView, PersistentVolumeView
+from ccf_operator.domain.observation import ClaimView, PersistentVolumeView, PodView
 from ccf_operator.domain.presentation.message import Message, Step, for_members
 from ccf_operator.domain.presentation.phase_summary import add_deletion_advice
-from ccf_operator.model import labels
+from ccf_operator.model import labels, names
 from support.domain.given import (
     START,
     attempt,
@@ -29,6 +29,7 @@ from support.domain.given import (
     claim,
     configuration,
     context,
+    ended_container,
     machine,
     pod,
     record,
@@ -258,3 +259,27 @@ def test_pvc_blocked_by_a_stale_claim_ref_is_reported_without_a_status_record(
     assert (older is not None and REBIND_COMMAND in older.remedy) is told
     ignored = status(volumes=[], ignored=["new"])
     assert find_deletion(context_with(found, pv, ignored)) is None
+
+
+def pods_in_the_way(spare_claim: ClaimView, *other_pods: PodView, **spare: Any) -> list[str]:
+    """Return the pods to delete if node a holds a terminating PVC, and the volume v-b has no node."""
+    volumes = [volume("v-a", retained_since=START), volume("v-b", persistent_volume="pv-v-b", **spare)]
+    pods = {one.name: one for one in (pod("a", labels={labels.VOLUME: "v-a"}), *other_pods)}
+    claims = {"v-a": TERMINATING, "v-b": spare_claim}
+    disks = {"pv-v-a": RETAIN, "pv-v-b": replace(RETAIN, name="pv-v-b")}
+    of = status(record("a"), volumes=volumes)
+    return in_the_way(context(of, after=60, claims=claims, persistent_volumes=disks, pods=pods))
+
+
+def test_running_node_keeps_its_pvc_while_the_original_pvc_of_a_spare_exists() -> None:
+    assert pods_in_the_way(claim("v-b", volume_name=None)) == []
+
+
+def test_spare_without_a_ledger_or_with_a_replaced_disk_is_not_awaited() -> None:
+    assert pods_in_the_way(claim("v-b"), lineage=[]) == ["a"]
+    assert pods_in_the_way(claim("v-b"), persistent_volume_uid="uid-of-a-deleted-pv") == ["a"]
+
+
+def test_recreated_pvc_is_not_awaited_after_its_scan() -> None:
+    scanner = pod(names.volume_scanner("bank", "new"), scanner=ended_container(0))
+    assert pods_in_the_way(claim("v-b", uid="new"), scanner) == ["a"]

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.domain.cluster.pod_release import PROPAGATION, claim_held_by, hinders_recreation
+from ccf_operator.domain.cluster.pod_release import PROPAGATION, claim_held_by, hinders_recreation, pods_holding_claims
 from ccf_operator.domain.effects import ReleasePod
 from ccf_operator.domain.nodes.records import pod_changes
 from ccf_operator.domain.observation import PersistentVolumeView, PodView
@@ -116,3 +116,13 @@ def test_pod_is_not_released_if_that_would_delete_its_ledger(fields: dict[str, A
     assert list(pod_changes(ctx)) == []
     ctx = context(of, pods={"a": held}, persistent_volumes={"pv-v-a": DELETE})
     assert list(pod_changes(ctx)) == [ReleasePod("a", "uid-a")]
+
+
+def test_retain_policy_of_an_unrecorded_pvc_is_trusted_immediately() -> None:
+    claims = {"v-a": claim("v-a", uid="another", deleting=True)}
+    assert not is_pod_held({"pv-v-a": RETAIN}, since=None, claims=claims)
+
+
+def test_pod_of_another_network_is_not_held() -> None:
+    pods = {"a": holder(owner_uid="another network")}
+    assert pods_holding_claims(observation(status(), pods=pods, claims={"v-a": claim("v-a", deleting=True)})) == {}

@@ -43,9 +43,10 @@ def backfill(volume: Path, writable: Path, plan: StagePlan, say: Say, reading: R
     check_volume(volume)
     generation = volume / directory_name(plan.generation)
     history = writable / generation.name / HISTORY
-    held, snapshots = read_lineage([history, generation / LEDGER]), complete_snapshots([generation / SNAPSHOTS])
-    has_beginning = any(file.first == 1 for file in (*held.committed, *held.tail))
-    will_copy_all = held.empty and not snapshots
+    ledger = read_lineage([history, generation / LEDGER])
+    snapshots = complete_snapshots([generation / SNAPSHOTS])
+    has_beginning = any(file.first == 1 for file in (*ledger.committed, *ledger.tail))
+    will_copy_all = ledger.empty and not snapshots  # Without a snapshot, CCF replicates the ledger from entry 1.
     if not has_beginning and not will_copy_all:
         if not snapshots:
             raise NotFilled("The snapshot that the node started from no longer exists.")
@@ -53,13 +54,21 @@ def backfill(volume: Path, writable: Path, plan: StagePlan, say: Say, reading: R
         incoming = _Incoming(
             writable, history / INCOMING, started_from, plan.history or HistoryPlan(None), say, reading
         )
-        chunks = incoming.fetched(generation / LEDGER, plan.service_certificate) or incoming.received(receive)
-        for chunk in reversed(chunks):
-            if chunk.first == 1:  # the first file marks the history as complete, so the others must be durable first
-                sync_directory(history)
-            chunk.path.replace(history / chunk.path.name)
-        sync_directory(history)
+        verified = incoming.fetched(generation / LEDGER, plan.service_certificate) or incoming.received(receive)
+        _move_into_history(verified, history)
     shutil.rmtree(history / INCOMING, ignore_errors=True)
+
+
+def _move_into_history(chunks: Sequence[LedgerFile], history: Path) -> None:
+    """Move verified files to where the node reads them.
+
+    The file with entry 1 marks the history as complete. It therefore moves last, after the others are durable.
+    """
+    for chunk in reversed(chunks):
+        if chunk.first == 1:
+            sync_directory(history)
+        chunk.path.replace(history / chunk.path.name)
+    sync_directory(history)
 
 
 @dataclass(frozen=True)

@@ -150,7 +150,9 @@ def lay_out_history(
     link_files(ledger.files, generation / HISTORY, copy_file)
     link_files(_files_of_earlier_joiners(volume, generation, history, say, reading), generation / HISTORY, copy_file)
     own = _own_starting_point(volume, history, ledger, say)
-    _clean_up_earlier_joiners(volume, {directory_name(number) for number in history.lineage} | {generation.name})
+    # The clean-up comes after the links, because it deletes files that this joiner can reuse.
+    needed_generations = {generation.name, *(directory_name(number) for number in history.lineage)}
+    _clean_up_earlier_joiners(volume, needed_generations)
     if (worth := _worth_fetching(history, ledger, own)) is not None:
         fetched = _fetched(generation, history, ledger, worth, say, reading)
         if fetched is not None:
@@ -160,7 +162,7 @@ def lay_out_history(
         received = _received(generation, history, wanted, say, reading, receive)
         if received is not None:
             return received
-    clear(generation / SNAPSHOTS)
+    clear(generation / SNAPSHOTS)  # A failed transfer may have left an unverified snapshot.
     if own is not None:
         _lay_out(own.chunks, generation / HISTORY)
         return start_from(own.snapshot, generation)
@@ -171,7 +173,7 @@ def lay_out_history(
         )
     if history.required:  # keep the ledger files for the next joiner
         raise NoSnapshot(f"This CCF version needs a snapshot at seqno {least} or later to join, but none is available.")
-    keep_files(generation / HISTORY, ())
+    keep_files(generation / HISTORY, ())  # No snapshot shows that these files belong to the target service.
     return None
 
 
@@ -286,11 +288,9 @@ def _never_written(volume: Path) -> Iterator[Path]:
     """Yield the generations that joiners reserved and whose ledger directory is empty."""
     for number in generation_numbers(volume):
         ledger = volume / directory_name(number) / LEDGER
-        if (
-            read_manifest(volume, number).get("command") == Command.JOIN
-            and ledger.is_dir()
-            and not any(ledger.iterdir())
-        ):
+        if read_manifest(volume, number).get("command") != Command.JOIN:
+            continue  # Only a joiner can do without its snapshot.
+        if ledger.is_dir() and not any(ledger.iterdir()):
             yield ledger.parent
 
 
@@ -304,37 +304,43 @@ def _received(
     from ccf_operator.ccf.ledger.snapshots import complete_snapshots
     from ccf_operator.stage.background_survey import surveying_in_background
 
-    before, evidence, snapshots = (generation / name for name in (HISTORY, EVIDENCE, SNAPSHOTS))
-    clear(evidence)
-    held = last_contiguous_seqno(before)
-    request = HistoryRequest(held, least)
-    seqno = None
+    history_directory = generation / HISTORY
+    evidence_directory = generation / EVIDENCE
+    snapshot_directory = generation / SNAPSHOTS
+    clear(evidence_directory)
+    reused_up_to = last_contiguous_seqno(history_directory)
+    request = HistoryRequest(after=reused_up_to, least=least)
+    verified_seqno = None
     while True:
-        with surveying_in_background(generation.parent, before, say):
+        with surveying_in_background(generation.parent, history_directory, say):
             if not receive(request, generation):
                 break
-        lineage = read_lineage([before, evidence])
-        found = survey_and_checkpoint(generation.parent, lineage, say, reading)
-        is_joined = found.service_key == history.joins
-        start = find_starting_point([snapshots], lineage, found, least, say) if is_joined else None
+        lineage = read_lineage([history_directory, evidence_directory])
+        survey = survey_and_checkpoint(generation.parent, lineage, say, reading)
+        is_target_service = survey.service_key == history.joins
+        start = find_starting_point([snapshot_directory], lineage, survey, least, say) if is_target_service else None
         if start is not None:
-            keep_files(before, start.chunks)
-            seqno = start.snapshot.seqno
+            keep_files(history_directory, start.chunks)  # The node replicates the entries after the snapshot.
+            verified_seqno = start.snapshot.seqno
             break
         say(
             "refused",
             why="the received ledger does not verify a snapshot of this service",
-            problems=list(found.problems),
+            problems=list(survey.problems),
         )
-        if found.sound and is_joined:
-            refused = min(snapshot.seqno for snapshot in complete_snapshots([snapshots]))
-            request = replace(request, after=last_contiguous_seqno(before), before=refused)
+        if survey.sound and is_target_service:
+            # Only the snapshot is at fault, so keep the ledger files and request an older snapshot.
+            refused_seqno = min(snapshot.seqno for snapshot in complete_snapshots([snapshot_directory]))
+            request = replace(request, after=last_contiguous_seqno(history_directory), before=refused_seqno)
             continue
-        clear(before)
-        if not request.after:
-            break
-        request = HistoryRequest(0, least)
-    if seqno is None and held and not request.after:
-        clear(before)  # unverified files replaced the original ones
-    shutil.rmtree(evidence)
-    return seqno
+        # The ledger is at fault. Reused files are links or copies, so their originals stay in the older generations.
+        clear(history_directory)
+        if request.after == 0:
+            break  # The sender provided every file, so another request would fail in the same way.
+        request = HistoryRequest(after=0, least=least)
+
+    were_reused_files_replaced = reused_up_to > 0 and request.after == 0
+    if verified_seqno is None and were_reused_files_replaced:
+        clear(history_directory)  # The caller would mistake the unverified files for the reused ones of the same name.
+    shutil.rmtree(evidence_directory)
+    return verified_seqno

@@ -7,11 +7,10 @@ the same relative paths.
 from __future__ import annotations
 
 import shutil
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence, Set
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import NamedTuple
 
 from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
 from ccf_operator.ccf.ledger.snapshots import complete_snapshots, unfinished_snapshots
@@ -67,58 +66,71 @@ class ScrubOrder:
     at_least: TxID | None = None
 
 
+@dataclass(frozen=True)
+class _CheckedLedger:
+    """The result of verifying the committed files of a ledger."""
+
+    survey: Survey
+    damage: str | None
+    size: int
+    """The total size of the committed files, in bytes."""
+
+
 def scrub(volume: Path, writable: Path, order: ScrubOrder, say: Say) -> ScrubReport:
-    """Verify the ledger of a running node and delete obsolete files. Raises OSError if the ledger cannot be read.
-
-    Damage is reported only if a second read confirms it. A disk error can be transient, and the node can rename files
-    while they are listed.
-    """
-    check_volume(volume)
-
-    def read_whole(ledger: Lineage) -> Survey:
-        return survey_whole(ledger, say, Reading())
-
-    def read_what_is_new(ledger: Lineage) -> Survey:
-        return survey_on_volume(volume, ledger, say, Reading())
-
-    found = _verify(volume, order.generation, read_whole if order.whole else read_what_is_new)
-    if found.damage is not None:
-        found = _verify(volume, order.generation, read_whole)
-    survey, lineage = found.survey, recorded_lineage(volume, order.generation)
+    """Verify the ledger of a running node and delete obsolete files. Raises OSError if the ledger cannot be read."""
+    check_volume(volume)  # A newer release may still need files that look obsolete to this one.
+    ledger = _check_ledger(volume, order, say)
+    lineage = recorded_lineage(volume, order.generation)
     with suppress(OSError):  # a failure only makes a recovery slower
-        write_verified(writable / VERIFIED, survey.verified)
-    snapshots = complete_snapshots(snapshot_directories(volume, lineage))
-    proven = next((one.seqno for one in snapshots if is_readable_and_proven(one, survey, say)), None)
-    if found.damage is None:
-        own = writable / directory_name(order.generation) / SNAPSHOTS
-        fetched = SnapshotFetcher(order.snapshot_sources, own, say).newest_proven(survey, proven or 0)
-        proven = fetched.seqno if fetched is not None else proven
-    present, earlier = snapshot_directories(writable, lineage), snapshot_directories(writable, order.prune)
-    if proven is not None:
-        _remove_old_snapshots(present, present, order.keep_snapshots, proven, say)
-    if is_complete_copy(order, survey, found.damage):
-        if proven is not None:  # a separate step, so that snapshots of an abandoned branch do not displace current ones
-            _remove_old_snapshots(earlier, [*earlier, *present], order.keep_snapshots, proven, say)
-        for number in order.remove:
-            _empty(writable / directory_name(number))
-    left = complete_snapshots(snapshot_directories(volume, lineage))
-    good = {one.seqno for one in left if one.seqno == proven or is_readable_and_proven(one, survey, say)}
-    room = shutil.disk_usage(volume)
-    return ScrubReport(
-        whole=order.whole,
-        up_to=survey.last_signed,
-        damage=found.damage,
-        snapshots=len(left),
-        newest_snapshot=proven,
-        snapshot_bytes=left[0].path.stat().st_size if left else None,
-        ledger_bytes=found.size,
-        free_bytes=room.free if has_free_inodes(volume) else 0,
-        size_bytes=room.total,
-        removed=removed_generations(volume),
-        proven_snapshots=_newest(good),
-        unproven_snapshots=_newest({one.seqno for one in left} - good),
-        generations_with_snapshots=_earlier_with_snapshots(volume, lineage),
-    )
+        write_verified(writable / VERIFIED, ledger.survey.verified)
+
+    newest_proven = _newest_proven_snapshot(snapshot_directories(volume, lineage), ledger.survey, say)
+    if ledger.damage is None:
+        own_snapshots = writable / directory_name(order.generation) / SNAPSHOTS
+        fetcher = SnapshotFetcher(order.snapshot_sources, own_snapshots, say)
+        fetched = fetcher.newest_proven(ledger.survey, newest_proven or 0)
+        if fetched is not None:
+            newest_proven = fetched.seqno
+
+    _delete_obsolete_files(writable, order, lineage, ledger, newest_proven, say)
+    return _report(volume, order, lineage, ledger, newest_proven, say)
+
+
+def _newest_proven_snapshot(directories: Sequence[Path], survey: Survey, say: Say) -> int | None:
+    """Return the seqno of the newest snapshot that the surveyed ledger verifies, or None."""
+    for snapshot in complete_snapshots(directories):
+        if is_readable_and_proven(snapshot, survey, say):
+            return snapshot.seqno
+    return None
+
+
+def _delete_obsolete_files(
+    writable: Path,
+    order: ScrubOrder,
+    lineage: Sequence[int],
+    ledger: _CheckedLedger,
+    newest_proven: int | None,
+    say: Say,
+) -> None:
+    """Delete old snapshots, and empty the generations in `order.remove`.
+
+    No snapshot is deleted unless the ledger verifies a newer one, whose seqno is `newest_proven`.
+    """
+    lineage_directories = snapshot_directories(writable, lineage)
+    if newest_proven is not None:
+        # Only the lineage counts here, so that the snapshots of an abandoned branch do not displace current ones.
+        kept_seqnos = _newest_seqnos(lineage_directories, order.keep_snapshots)
+        _remove_old_snapshots(lineage_directories, kept_seqnos, newest_proven, say)
+
+    if not is_complete_copy(order, ledger.survey, ledger.damage):
+        return  # The other generations may hold the only intact copy of the ledger.
+
+    if newest_proven is not None:
+        pruned_directories = snapshot_directories(writable, order.prune)
+        kept_seqnos = _newest_seqnos([*pruned_directories, *lineage_directories], order.keep_snapshots)
+        _remove_old_snapshots(pruned_directories, kept_seqnos, newest_proven, say)
+    for number in order.remove:
+        _empty(writable / directory_name(number))
 
 
 def is_complete_copy(order: ScrubOrder, survey: Survey, damage: str | None) -> bool:
@@ -126,9 +138,83 @@ def is_complete_copy(order: ScrubOrder, survey: Survey, damage: str | None) -> b
 
     A ledger that lost its newest files still looks intact, so it must also reach `order.at_least`.
     """
-    if not order.whole or damage is not None or survey.last_signed is None:
+    if not order.whole:
+        return False  # A partial read can miss damage in the files that an earlier scrub verified.
+    if damage is not None:
         return False
+    if survey.last_signed is None:
+        return False  # An empty ledger has no damage to report, but it is not a copy of anything.
     return order.at_least is None or survey.last_signed >= order.at_least
+
+
+def _newest_seqnos(directories: Sequence[Path], count: int) -> set[int]:
+    """Return the seqnos of the `count` newest snapshots.
+
+    A snapshot that a node started from is linked into two directories, so snapshots are counted by seqno.
+    """
+    seqnos = {snapshot.seqno for snapshot in complete_snapshots(directories)}
+    return set(sorted(seqnos, reverse=True)[:count])
+
+
+def _remove_old_snapshots(directories: Sequence[Path], kept_seqnos: Set[int], newest_proven: int, say: Say) -> None:
+    """Delete the snapshots before `newest_proven` that are not in `kept_seqnos`, and the unfinished ones it supersedes.
+
+    Later snapshots stay, because the ledger may verify them after more of its files are committed.
+    """
+    superseded = [snapshot for snapshot in complete_snapshots(directories) if snapshot.seqno < newest_proven]
+    expired = [snapshot.path for snapshot in superseded if snapshot.seqno not in kept_seqnos]
+    abandoned = unfinished_snapshots(directories, newest_proven)
+    for path in [*expired, *abandoned]:
+        say("removing", snapshot=path.name)
+        try:
+            path.unlink(missing_ok=True)
+        except OSError as error:
+            say("not-removed", snapshot=path.name, error=str(error))
+
+
+def _empty(generation: Path) -> None:
+    """Delete a generation's data. Keep its manifest, so that the generation cannot be reserved again."""
+    data_directories = [generation / name for name in (LEDGER, HISTORY, SNAPSHOTS) if (generation / name).is_dir()]
+    if not data_directories:
+        return  # A marker would make a generation that no node used look reserved.
+    if not (generation / REMOVED).exists():  # An interrupted scrub may have created it.
+        create_file(generation / REMOVED, b"")
+    for directory in data_directories:
+        shutil.rmtree(directory)
+
+
+def _report(
+    volume: Path,
+    order: ScrubOrder,
+    lineage: Sequence[int],
+    ledger: _CheckedLedger,
+    newest_proven: int | None,
+    say: Say,
+) -> ScrubReport:
+    """Describe the ledger, and what is on the volume after the deletions."""
+    remaining = complete_snapshots(snapshot_directories(volume, lineage))
+    proven_seqnos = {
+        snapshot.seqno
+        for snapshot in remaining
+        if snapshot.seqno == newest_proven or is_readable_and_proven(snapshot, ledger.survey, say)
+    }
+    unproven_seqnos = {snapshot.seqno for snapshot in remaining} - proven_seqnos
+    disk = shutil.disk_usage(volume)
+    return ScrubReport(
+        whole=order.whole,
+        up_to=ledger.survey.last_signed,
+        damage=ledger.damage,
+        snapshots=len(remaining),
+        newest_snapshot=newest_proven,
+        snapshot_bytes=remaining[0].path.stat().st_size if remaining else None,
+        ledger_bytes=ledger.size,
+        free_bytes=disk.free if has_free_inodes(volume) else 0,
+        size_bytes=disk.total,
+        removed=removed_generations(volume),
+        proven_snapshots=_reported_seqnos(proven_seqnos),
+        unproven_snapshots=_reported_seqnos(unproven_seqnos),
+        generations_with_snapshots=_earlier_with_snapshots(volume, lineage),
+    )
 
 
 def removed_generations(volume: Path) -> tuple[int, ...]:
@@ -143,18 +229,29 @@ def _earlier_with_snapshots(volume: Path, lineage: Sequence[int]) -> tuple[int, 
     return tuple(holding[:NAMED_GENERATIONS])
 
 
-def _newest(seqnos: Iterable[int]) -> tuple[int, ...]:
+def _reported_seqnos(seqnos: Iterable[int]) -> tuple[int, ...]:
     return tuple(sorted(seqnos, reverse=True)[:NAMED_SNAPSHOTS])
 
 
-class _Verified(NamedTuple):
-    survey: Survey
-    damage: str | None
-    size: int
-    """The total size of the committed files, in bytes."""
+def _check_ledger(volume: Path, order: ScrubOrder, say: Say) -> _CheckedLedger:
+    """Verify the ledger, and report damage only if a second read confirms it.
+
+    A disk error can be transient, and the node can rename files while they are listed.
+    """
+
+    def read_whole(ledger: Lineage) -> Survey:
+        return survey_whole(ledger, say, Reading())
+
+    def read_what_is_new(ledger: Lineage) -> Survey:
+        return survey_on_volume(volume, ledger, say, Reading())
+
+    first_read = _verify(volume, order.generation, read_whole if order.whole else read_what_is_new)
+    if first_read.damage is None:
+        return first_read
+    return _verify(volume, order.generation, read_whole)
 
 
-def _verify(volume: Path, generation: int, read: Callable[[Lineage], Survey]) -> _Verified:
+def _verify(volume: Path, generation: int, read: Callable[[Lineage], Survey]) -> _CheckedLedger:
     """Verify a generation's ledger with `read`, and return the survey, any damage and the size of the files.
 
     Only the committed files are read, because the node still writes and renames the others. A gap between the committed
@@ -165,34 +262,11 @@ def _verify(volume: Path, generation: int, read: Callable[[Lineage], Survey]) ->
     for file in committed.committed[:1]:
         file.path.open("rb").close()  # raise on a permission error instead of reporting damage
     survey = read(committed)
-    follows = min((file.first for file in lineage.tail), default=committed.committed_end + 1)
-    damage = None if survey.sound else " ".join(survey.problems)
-    if damage is None and follows > committed.committed_end + 1:
-        damage = f"Entries {committed.committed_end + 1} to {follows - 1} are missing."
-    return _Verified(survey, damage, sum(file.stat().st_size for file in committed.committed))
-
-
-def _remove_old_snapshots(directories: Sequence[Path], among: Sequence[Path], kept: int, proven: int, say: Say) -> None:
-    """Delete old snapshots from `directories`, except for the `kept` newest seqnos in the directories `among`.
-
-    The snapshot at `proven` and all later ones are always kept. A snapshot that a node started from is linked into two
-    directories, so snapshots are counted by seqno.
-    """
-    complete = complete_snapshots(directories)
-    newest = sorted({one.seqno for one in complete_snapshots(among)}, reverse=True)[:kept]
-    old = [one.path for one in complete if one.seqno < proven and one.seqno not in newest]
-    for path in [*old, *unfinished_snapshots(directories, proven)]:
-        say("removing", snapshot=path.name)
-        try:
-            path.unlink(missing_ok=True)
-        except OSError as error:
-            say("not-removed", snapshot=path.name, error=str(error))
-
-
-def _empty(generation: Path) -> None:
-    """Delete a generation's data. Keep its manifest, so that the generation cannot be reserved again."""
-    held = [generation / name for name in (LEDGER, HISTORY, SNAPSHOTS) if (generation / name).is_dir()]
-    if held and not (generation / REMOVED).exists():
-        create_file(generation / REMOVED, b"")
-    for directory in held:
-        shutil.rmtree(directory)
+    first_expected = committed.committed_end + 1
+    first_uncommitted = min((file.first for file in lineage.tail), default=first_expected)
+    damage = None
+    if not survey.sound:
+        damage = " ".join(survey.problems)
+    elif first_uncommitted > first_expected:
+        damage = f"Entries {first_expected} to {first_uncommitted - 1} are missing."
+    return _CheckedLedger(survey, damage, size=sum(file.stat().st_size for file in committed.committed))

@@ -185,11 +185,12 @@ class BackupSchedules:
 
         The VolumeSnapshot is deleted first, because the operator can find it only through the CCFBackup.
         """
-        found = None
         if backup.status.snapshot_source is not None:
             found = await self.gateway.get_volume_snapshot(namespace, backup.name)
-        if found is not None and (snapshot := volume_snapshot_view(found)).backup_uid == backup.uid:
-            await self.gateway.delete(labels.VOLUME_SNAPSHOT_KIND, namespace, snapshot.name, snapshot.uid)
+            snapshot = volume_snapshot_view(found) if found is not None else None
+            # A VolumeSnapshot with the same name may belong to another backup, or to an administrator.
+            if snapshot is not None and snapshot.backup_uid == backup.uid:
+                await self.gateway.delete(labels.VOLUME_SNAPSHOT_KIND, namespace, snapshot.name, snapshot.uid)
         await self.gateway.delete(labels.BACKUP_KIND, namespace, backup.name, backup.uid)
 
 

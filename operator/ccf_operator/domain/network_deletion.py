@@ -20,17 +20,19 @@ from ccf_operator.model.labels import POD_FINALIZER
 
 def termination_changes(context: ReadOnlyContext) -> Iterator[Effect]:
     """Yield the effects that delete all pods, and then remove the finalizer of the CCFNetwork."""
-    kept = pods_holding_claims(context.observation)
-    held = [
-        p for p in context.observation.pods.values() if p.owner_uid == context.uid and POD_FINALIZER in p.finalizers
-    ]
-    for pod in held:
+    protecting_ledgers = pods_holding_claims(context.observation)
+    own_pods = [pod for pod in context.observation.pods.values() if pod.owner_uid == context.uid]
+    with_finalizer = [pod for pod in own_pods if POD_FINALIZER in pod.finalizers]
+    for pod in with_finalizer:
         if not pod.deleting:
             yield DeletePod(pod=pod.name, uid=pod.uid)
-        if pod.name not in kept and may_release(pod, context.observation.machines, context.now):
+        if pod.name in protecting_ledgers:
+            continue  # Without this pod, Kubernetes would delete its terminating PVC and the ledger.
+        if may_release(pod, context.observation.machines, context.now):
             yield ReleasePod(pod=pod.name, uid=pod.uid)
     yield from final_annotations(context)
-    if not held and not helpers_holding_claims(context.observation):
+    # After the CCFNetwork is gone, nothing releases the remaining pods, and Kubernetes deletes the helper pods.
+    if not with_finalizer and not helpers_holding_claims(context.observation):
         yield RemoveFinalizer()
 
 

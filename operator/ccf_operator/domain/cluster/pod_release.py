@@ -25,12 +25,15 @@ RETAIN = "Retain"
 def claim_held_by(observation: Observation, pod: PodView) -> ClaimView | None:
     """Return the PVC whose ledger would be deleted if this pod were released, or None."""
     if observation.namespace_terminating and not observation.spec.deletion_protection:
-        return None
+        return None  # Deleting the namespace counts as consent to delete the ledgers.
     claim = _claim_of(observation, pod)
+    if claim is None or claim.volume_name is None:
+        return None  # The pod has no PersistentVolume to protect.
     # Kubernetes may wait for the pods of a terminating namespace to disappear before it deletes the PVCs.
-    if claim is None or not (claim.deleting or observation.namespace_terminating) or claim.volume_name is None:
+    will_be_deleted = claim.deleting or observation.namespace_terminating
+    if not will_be_deleted or will_outlive_claim(observation, claim):
         return None
-    return None if will_outlive_claim(observation, claim) else claim
+    return claim
 
 
 def will_outlive_claim(observation: Observation, claim: ClaimView) -> bool:
@@ -39,7 +42,7 @@ def will_outlive_claim(observation: Observation, claim: ClaimView) -> bool:
         return False
     record = observation.status.volume(claim.name)
     if record is None or record.uid != claim.uid:
-        return True
+        return True  # No record stores when this PVC's policy was first seen, so a wait would never end.
     return record.retained_since is not None and observation.now - record.retained_since >= PROPAGATION
 
 

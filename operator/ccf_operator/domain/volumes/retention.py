@@ -5,6 +5,7 @@ from __future__ import annotations
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.spec import Retention, Storage
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import ScrubVolume
 from ccf_operator.domain.nodes.ledger_sources import present_check, uncompared_volumes
@@ -19,10 +20,15 @@ def scrub_with_removals(context: ReadOnlyContext, record: NodeRecord) -> ScrubVo
     creates any missing directory that it must mount, which would make a generation that no node used look as if a node
     had claimed it.
     """
-    volume, check = context.status.volume(record.volume), present_check(context.status, record)
     remove = superseded_generations(context.status, context.spec.storage, record)
-    seen = check.generations_with_snapshots if check is not None else ()
-    prune = tuple(it for it in unneeded_generations(context.status, record) if it in seen and it not in remove)
+
+    check = present_check(context.status, record)
+    with_snapshots = check.generations_with_snapshots if check is not None else ()
+    unneeded = unneeded_generations(context.status, record)
+    prune = tuple(number for number in unneeded if number in with_snapshots and number not in remove)
+
+    # A ledger that lost its newest files looks intact, so the scrubber must find all that was verified before.
+    volume = context.status.volume(record.volume)
     at_least = farthest_verified(volume.check) if volume is not None and (remove or prune) else None
     return ScrubVolume(node=record.name, whole=True, remove=remove, prune=prune, at_least=at_least)
 
@@ -35,10 +41,20 @@ def superseded_generations(status: NetworkStatus, storage_spec: Storage, record:
 def unneeded_generations(status: NetworkStatus, record: NodeRecord) -> tuple[int, ...]:
     """Return the generations older than a node's own that neither its ledger nor any recovery decision needs."""
     volume = status.volume(record.volume)
-    if volume is None or record.generation not in volume.lineage or uncompared_volumes(status):
-        return ()
-    needed = {*volume.lineage, *volume.possibly_opened, *(one.generation for one in volume.claimed)}
-    needed.update(volume.kept_generations or ())
-    for prior in status.prior_networks:
-        needed.update(prior.lineages.get(volume.name, ()))
+    if volume is None or record.generation not in volume.lineage:
+        return ()  # The node's generation is not the volume's ledger, so it replaces no other generation.
+    if uncompared_volumes(status):
+        return ()  # A recovery skipped files on some volume, and an older generation may be their only intact copy.
+    needed = _needed_generations(status, volume)
     return tuple(number for number in range(record.generation) if number not in needed)
+
+
+def _needed_generations(status: NetworkStatus, volume: VolumeRecord) -> set[int]:
+    """Return the generations of a volume that hold its ledger, or that may hold transactions that its ledger lacks."""
+    needed = set(volume.lineage)
+    needed.update(volume.possibly_opened)  # A recovered service may have opened there and committed transactions.
+    needed.update(reserved.generation for reserved in volume.claimed)  # The status does not know what these hold.
+    needed.update(volume.kept_generations or ())  # These may hold transactions that a recovery dropped.
+    for prior in status.prior_networks:
+        needed.update(prior.lineages.get(volume.name, ()))  # A recovery may still have to continue that service.
+    return needed

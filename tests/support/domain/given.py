@@ -7,9 +7,27 @@ from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
-from ccf_operator.api.attempt_status import Attempt, AttemptPhase, Candidate, CandidateResult, Start, Survey, Winner
+from ccf_operator.api.attempt_status import (
+    Attempt,
+    AttemptPhase,
+    Candidate,
+    CandidateResult,
+    Opening,
+    PriorNetwork,
+    Start,
+    Survey,
+    Winner,
+)
 from ccf_operator.api.decision import DecisionState
-from ccf_operator.api.node_status import Command, Ended, Machine, NodeRecord, TerminationEvidence
+from ccf_operator.api.node_status import (
+    Command,
+    Ended,
+    Machine,
+    NodeRecord,
+    TerminationEvidence,
+    WriteCheck,
+    WriteCheckResult,
+)
 from ccf_operator.api.service_status import (
     Configuration,
     Participation,
@@ -424,3 +442,20 @@ def view(of: Draft, key: str = OLD) -> ServiceView:
 def quorum_without(node: str, state: Participation = Participation.SILENT) -> QuorumStatus:
     """Return the quorum status of a service that has a primary, and one node that does not follow it."""
     return QuorumStatus(verdict=Verdict.DEGRADED, evidence=[QuorumEvidence(node=node, state=state, at=START)])
+
+
+def prior_network() -> PriorNetwork:
+    """Return the service NEW of an earlier attempt, which the members may have opened."""
+    return PriorNetwork(
+        opening=Opening.POSSIBLE,
+        attempt=1,
+        public_key=NEW,
+        certificate="PEM",
+        recovery_count=1,
+        configuration=configuration("a", "b", "c"),
+    )
+
+
+def failed_write_check() -> WriteCheck:
+    """Return the finding that a node's writes do not reach its volume."""
+    return WriteCheck(result=WriteCheckResult.MISSING, at=START, runtime_class="kata")

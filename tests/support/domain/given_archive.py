@@ -3,7 +3,7 @@
 from ccf_operator.api.archive import CCFArchiveSpec, CCFArchiveStatus
 from ccf_operator.contract.archive import ArchiveReport
 from ccf_operator.domain.archive.health import ArchiveFacts, archive_status
-from ccf_operator.domain.observation import ContainerView
+from ccf_operator.domain.observation import ArchiveView, ContainerView
 from ccf_operator.model import labels
 from support.domain.given import OLD, at, pod, status
 
@@ -26,3 +26,8 @@ def status_after(before=None, seconds=0, **fields):
     known = {"generation": 1, "older": None, "network": status(), "access_mode": None}
     known |= {"spec": CCFArchiveSpec.model_validate(ARCHIVE), "pods": [task_pod()], "reports": {"p": report()}}
     return archive_status(ArchiveFacts(now=at(seconds), status=before or CCFArchiveStatus(), **known | fields))
+
+
+def archive_view(**fields):
+    """Return the CCFArchive of site east, as a network observes it."""
+    return ArchiveView("bank", CCFArchiveSpec.model_validate(ARCHIVE | fields))

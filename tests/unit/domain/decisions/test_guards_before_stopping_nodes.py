@@ -4,18 +4,29 @@ from dataclasses import replace
 
 import pytest
 
-from ccf_operator.api.attempt_status import ArchiveClaim, ArchiveClaimState, Paused, Start
+from ccf_operator.api.attempt_status import ArchiveClaim, ArchiveClaimState, Paused, Start, Timeline
 from ccf_operator.api.decision import Action, CCFRecoveryDecisionSpec, RefusedDecision
-from ccf_operator.api.node_status import AbsenceCause, Backfill, NodeAbsence
+from ccf_operator.api.node_status import AbsenceCause, Backfill, NodeAbsence, StopReason
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource
+from ccf_operator.api.rollout_status import Fallback, FallbackFailure, FallbackReason, Revision
 from ccf_operator.api.service_status import HighWaterMark, QuorumStatus, StuckQuorum
 from ccf_operator.api.site_status import SiteRole, SiteStatus
 from ccf_operator.api.status import Condition
 from ccf_operator.api.volume_status import LedgerCheck
+from ccf_operator.contract.archive import Result
+from ccf_operator.domain.archive.pods import ArchivePod
 from ccf_operator.domain.decisions import start_recovery, timed_fencing
-from ccf_operator.domain.observation import DecisionView, SyncReport
+from ccf_operator.domain.effects import DeletePod
+from ccf_operator.domain.helper_pods.lifecycle import WantedPod
+from ccf_operator.domain.observation import DecisionView, RefusedEffect, SyncReport
 from ccf_operator.domain.quorum.quorum_loss import Deadlock, QuorumLoss
-from ccf_operator.domain.quorum.stuck_quorum import is_quorum_stuck, updated_stuck_quorum
+from ccf_operator.domain.quorum.stuck_quorum import (
+    is_quorum_stuck,
+    leaderless_nodes,
+    may_have_unknown_voters,
+    silent_or_stuck_nodes,
+    updated_stuck_quorum,
+)
 from ccf_operator.domain.recovery.fencing import nodes_to_fence
 from support.domain.given import (
     NEW,
@@ -35,6 +46,7 @@ from support.domain.given import (
     host_record,
     labels_of,
     machine,
+    node_id,
     pod,
     prior_network,
     record,
@@ -45,7 +57,7 @@ from support.domain.given import (
     view,
     volume,
 )
-from support.domain.given_archive import archive_view
+from support.domain.given_archive import archive_view, report, task_pod
 
 WAIT = 120
 UNPROVEN = QuorumLoss(False, "a node is unresponsive")
@@ -298,3 +310,88 @@ def test_nodes_stop_only_after_the_request_is_stored_and_the_clients_are_gone():
     assert start_recovery.may_stop_service(stuck(network=requested))
     assert not start_recovery.may_stop_service(stuck())
     assert not start_recovery.may_stop_service(stuck(network=requested, pods={"b": serving}))
+
+
+def test_trusted_disks_rule_out_loss_without_a_boot_id(monkeypatch):
+    monkeypatch.setattr(start_recovery, "switchover_obstacle", lambda *_: None)
+    unknown_hosts = {"b": {"machine": None}, "c": {"machine": None}}
+    assert "cannot rule out" in start_recovery.obstacle(stuck(**unknown_hosts), "west")
+    assert start_recovery.obstacle(stuck(**unknown_hosts, spec=settings(trustMachineDisks=True)), "west") is None
+
+
+def test_intact_joiner_does_not_replace_the_ledgers_of_the_voters():
+    network = stuck(a=NO_LEDGER, b=NO_LEDGER, c=NO_LEDGER, others=[record("d")])
+    assert "would destroy the ledger" in start_recovery.obstacle(network)
+
+
+def test_no_start_token_is_offered_during_an_attempt():
+    assert start_recovery.next_recovery_token(stuck(network={"attempt": attempt()}).status, UID) is None
+
+
+def test_node_that_is_being_fenced_keeps_the_deadlock_expected():
+    network = stuck(
+        b={"stop": StopReason.FENCED},
+        network={"attempt": attempt(timeline=Timeline(proven_at=at(WAIT))), "paused": PAUSED},
+        pods={"b": pod("b", deleting=True), "c": pod("c")},
+        answers={},
+    )
+    assert timed_fencing.with_stuck_quorum(network, UNPROVEN).deadlock is Deadlock.EXPECTED
+    assert timed_fencing.with_stuck_quorum(network, UNPROVEN).permits_fencing is False
+
+
+def test_refused_pod_deletion_prevents_fencing():
+    refusal = RefusedEffect(DeletePod("b", "uid-b"), ObstacleSource.API_SERVER, "Pod b", "Forbidden", "", START)
+    assert "refuses a request for Pod b" in timed_fencing.fencing_obstacle(stuck(refusals=(refusal,)))
+
+
+def test_failed_fallback_image_prevents_fencing():
+    fallback = Fallback(
+        image="ccf:6",
+        command=[],
+        instead_of=Revision(image="ccf:7", command=[]),
+        reason=FallbackReason.FAILED,
+        message="",
+        failure=FallbackFailure.GIVES_UP,
+    )
+    assert "no usable image" in timed_fencing.fencing_obstacle(stuck(network={"fallback": fallback}))
+
+
+@pytest.mark.parametrize(("outdated", "is_checked"), [(False, True), (True, False)])
+def test_only_a_recent_check_of_the_owner_counts(outdated, is_checked, monkeypatch):
+    done = report(result=Result.DONE)
+    check = ArchivePod(WantedPod("p", None, outdated=outdated), task_pod(), done, done)
+    monkeypatch.setattr(timed_fencing, "owner_check_pod", lambda _: check)
+    assert timed_fencing.is_archive_checked(stuck(archive=archive_view())) is is_checked
+
+
+def test_unfinished_check_of_the_owner_does_not_count(monkeypatch):
+    monkeypatch.setattr(timed_fencing, "owner_check_pod", lambda _: ArchivePod(WantedPod("p", None), None, None, None))
+    assert not timed_fencing.is_archive_checked(stuck(archive=archive_view()))
+
+
+def test_failed_check_of_the_owner_prevents_fencing_only_at_a_site(monkeypatch):
+    monkeypatch.setattr(timed_fencing, "owner_check_pod", lambda _: "a pod")
+    monkeypatch.setattr(timed_fencing, "failure_of", lambda *_: "Access is denied.")
+    site = stuck(network={"archive": SiteStatus(role=SiteRole.ACTIVE)}, archive=archive_view())
+    assert "cannot be claimed" in timed_fencing.fencing_obstacle(site)
+    assert timed_fencing.fencing_obstacle(stuck()) is None
+
+
+def test_responding_node_counts_as_unresponsive_only_while_its_disk_hangs():
+    everywhere = {name: SyncReport(age=60) for name in "abc"}
+    assert [node.name for node in silent_or_stuck_nodes(stuck())] == ["c"]
+    assert [node.name for node in silent_or_stuck_nodes(stuck(syncs=everywhere))] == ["c", "b"]
+
+
+def test_follower_of_a_primary_is_not_leaderless():
+    assert leaderless_nodes(NOT_STUCK["survivor follows a primary"]) == []
+
+
+def test_voter_without_a_record_is_unknown():
+    assert may_have_unknown_voters(stuck(), {node_id("d")})
+
+
+def test_quorum_is_not_stuck_while_any_node_names_a_primary():
+    said = {"b": leaderless("b"), "c": leaderless("c", primary_id=node_id("a"))}
+    network = stuck(answers=said, syncs={"c": SyncReport(age=60)})
+    assert not is_quorum_stuck(network, view(network))

@@ -6,24 +6,39 @@ from ccf_operator.api.attempt_status import ArchiveClaim, ArchiveClaimState
 from ccf_operator.api.image_status import ImageProblem, ImageRecord
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.service_status import QuorumStatus, Verdict
-from ccf_operator.api.site_status import ArchiveMemory, OpenLocation, SiteRole, SiteStatus
+from ccf_operator.api.site_status import ArchiveMemory, OpenLocation, Promotion, SiteRole, SiteStatus
 from ccf_operator.contract.archive import Ownership, Result, Site, Standbys
-from ccf_operator.domain.archive.claim import archive_claim_hold, archive_claim_obstacle, proof_of_ownership
+from ccf_operator.domain.archive.claim import (
+    AWAITED_FOR,
+    REPEAT_AFTER,
+    VALID_FOR,
+    archive_claim_hold,
+    archive_claim_obstacle,
+    archive_claim_pod,
+    is_just_promoted,
+    proof_of_ownership,
+    updated_archive_claim,
+)
 from ccf_operator.domain.archive.pods import location_digest
 from ccf_operator.domain.archive.readiness import image_problem
-from ccf_operator.domain.archive.switchover import handover_hold, handover_pod, switchover_obstacle
-from ccf_operator.domain.observation import ContainerView
+from ccf_operator.domain.archive.switchover import handover_hold, handover_pod, settings_for_proof, switchover_obstacle
+from ccf_operator.domain.archive.takeover import has_stopped
+from ccf_operator.domain.observation import ContainerView, Terminated
 from support.domain.given import (
     NEW,
+    OLD,
     START,
     UID,
+    at,
     attempt,
+    chosen_node,
     configuration,
     context,
     prior_network,
     quorum,
     record,
     recovered,
+    spec,
     status,
     terminated,
 )
@@ -140,3 +155,85 @@ def test_standby_image_must_be_probed_and_must_start():
     assert problem(version="7.0.0-dev5") is None
     assert "not been probed" in problem()
     assert "cannot be pulled" in problem(problem=ImageProblem.NOT_STARTED)
+
+
+def test_handover_relies_on_trusted_disks_only_if_nodes_cannot_be_read():
+    trusting = spec(recovery={"trustMachineDisks": True})
+    assert not settings_for_proof(east(spec=trusting)).trust_machine_disks
+    assert settings_for_proof(east(spec=trusting, machines=None)).trust_machine_disks
+
+
+PENDING, CONFIRMED, FAILED = ArchiveClaimState.PENDING, ArchiveClaimState.CONFIRMED, ArchiveClaimState.FAILED
+EXPIRED = VALID_FOR.total_seconds() + 1
+CLAIMED = report(result=Result.DONE, ownership=OWNERSHIP.model_copy(update={"is_recovering": True}))
+
+
+def claiming(result=CLAIMED, state=PENDING, pod=None, **changes):
+    """Return a recovering site whose claim pod has exited at the start, with this result."""
+    order = archive_claim_pod(recovering(state, **changes)).wanted.create
+    exited = ContainerView(terminated=Terminated(0, message=result.model_dump_json(by_alias=True)))
+    known = {"scanner": exited, "spec_digest": order.digest}
+    claimer = task_pod(order.subject.name, "claim", **known | (pod or {}))
+    return recovering(state, pods={claimer.name: claimer}, **changes)
+
+
+CLAIM_STATES = {
+    "fresh result": (claiming(), CONFIRMED),
+    "old result": (claiming(after=EXPIRED), FAILED),
+    "terminating pod": (claiming(pod={"deleting": True}), PENDING),
+    "result from the future": (claiming(pod={"created_at": at(3600)}), PENDING),
+    "failed pod": (claiming(report(result=Result.DAMAGED, problem="damaged")), FAILED),
+    "moved archive": (claiming(site=MOVED), FAILED),
+    "waiver of a moved archive": (recovering(ArchiveClaimState.WAIVED, site=MOVED), ArchiveClaimState.WAIVED),
+    "no result yet": (recovering(PENDING), PENDING),
+    "no result in time": (recovering(PENDING, after=AWAITED_FOR.total_seconds() + 1), FAILED),
+    "recent confirmation": (recovering(CONFIRMED, after=EXPIRED - 1), CONFIRMED),
+    "expired confirmation": (recovering(CONFIRMED, after=EXPIRED), PENDING),
+}
+
+
+@pytest.mark.parametrize(("network", "state"), CLAIM_STATES.values(), ids=CLAIM_STATES)
+def test_claim_is_confirmed_only_by_a_recent_result(network, state):
+    assert updated_archive_claim(network).state is state
+
+
+def test_claim_records_the_end_of_its_own_service_or_a_later_service():
+    later = updated_archive_claim(claiming(CLAIMED.model_copy(update={"service": NEW, "recovery_count": 1})))
+    assert (later.tx_id, later.later_service) == (None, NEW)
+    assert updated_archive_claim(claiming()).tx_id == CLAIMED.tx_id
+
+
+def test_claim_pod_is_repeated_once_its_result_is_old():
+    assert not archive_claim_pod(claiming()).wanted.outdated
+    assert archive_claim_pod(claiming(after=REPEAT_AFTER.total_seconds() + 1)).wanted.outdated
+
+
+def test_claim_pod_proves_ownership_only_if_it_has_claimed():
+    assert proof_of_ownership(claiming()) is not None
+    assert proof_of_ownership(claiming(site=UNCLOSED)) is None
+    assert proof_of_ownership(claiming(report(result=Result.DONE, ownership=OWNERSHIP))) is None
+
+
+def promoted(claimed_at=START, service=OLD, tx_id="2.20", winner=None, after=0):
+    site = {"promotion": Promotion(claimed_at=claimed_at, service=service), "tx_id": tx_id}
+    return east(site=site, network={"attempt": attempt(winner=winner)}, after=after)
+
+
+def test_recent_promotion_confirms_the_claim():
+    assert updated_archive_claim(promoted()).state is CONFIRMED
+
+
+@pytest.mark.parametrize(
+    "change",
+    [{"claimed_at": None}, {"service": NEW}, {"tx_id": None}, {"winner": chosen_node("r-a")}, {"after": 31}],
+    ids=lambda change: next(iter(change)),
+)
+def test_other_promotion_does_not_replace_the_claim_pod(change):
+    assert not is_just_promoted(promoted(**change))
+
+
+def test_superseded_site_has_not_stopped_until_its_pvcs_record_that():
+    site = {"role": SiteRole.SUPERSEDED, "memory": ArchiveMemory(active_site="west")}
+    stopped = {"nodes": [record("a", ended=terminated())]}
+    assert not has_stopped(east(site=site, network=stopped, pods={}))
+    assert has_stopped(east(site=site, network=stopped, pods={}, claims={}))

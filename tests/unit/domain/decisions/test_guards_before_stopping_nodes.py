@@ -47,6 +47,7 @@ from support.domain.given import (
     labels_of,
     machine,
     node_id,
+    pending,
     pod,
     prior_network,
     record,
@@ -395,3 +396,14 @@ def test_quorum_is_not_stuck_while_any_node_names_a_primary():
     said = {"b": leaderless("b"), "c": leaderless("c", primary_id=node_id("a"))}
     network = stuck(answers=said, syncs={"c": SyncReport(age=60)})
     assert not is_quorum_stuck(network, view(network))
+
+
+def test_joiner_that_waits_to_be_trusted_reports_no_primary():
+    network = stuck(others=[record("d")], answers={"d": pending("d")})
+    assert [node.name for node in leaderless_nodes(network)] == ["d"]
+
+
+def test_silent_node_is_no_unknown_voter_if_it_is_a_voter_or_has_joined():
+    voters = set(map(node_id, "abc"))
+    assert not may_have_unknown_voters(stuck(c={"joined_at": None}), voters)
+    assert not may_have_unknown_voters(stuck(others=[record("d", joined_at=START)]), voters)

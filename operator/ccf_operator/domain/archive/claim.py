@@ -195,8 +195,10 @@ def archive_claim_hold(context: ReadOnlyContext) -> AttemptState | None:
         return None
     if claim.state is ArchiveClaimState.PENDING:
         return AttemptState(AttemptPhase.JOINING if has_winner else AttemptPhase.RECOVERING, Reason.CLAIMING_ARCHIVE)
-    if claim.state is not ArchiveClaimState.FAILED or not context.status.is_site:
+    if claim.state is not ArchiveClaimState.FAILED:
         return None
+    if not context.status.is_site:
+        return None  # Without a site, a bucket must not block a recovery.
     phase = AttemptPhase.JOINING if has_winner else AttemptPhase.AWAITING_APPROVAL
     return AttemptState(phase, Reason.ARCHIVE_UNREACHABLE, claim.problem or "", waiver_token(context.uid, attempt))
 
@@ -205,14 +207,18 @@ def proof_of_ownership(context: ReadOnlyContext) -> ArchiveReport | None:
     """Return the report of a claim or an archiver that shows this site as the owner at the current destination."""
     observation = context.observation
     status = context.status
-    if status.attempt is not None and archive_claim_obstacle(context) is not None:
-        return None
-    for pod in own_pods(observation, Kind.ARCHIVER if status.attempt is None else Kind.ARCHIVE_CLAIMER):
+    is_recovering = status.attempt is not None
+    if is_recovering and archive_claim_obstacle(context) is not None:
+        return None  # The attempt's pod then only reads the archive.
+    for pod in own_pods(observation, Kind.ARCHIVE_CLAIMER if is_recovering else Kind.ARCHIVER):
         report = final_report(pod) or observation.archive_reports.get(pod.name)
-        if report is None or report.error or (found := report.ownership) is None or found.handed_to is not None:
+        if report is None or report.error or report.ownership is None:
             continue
-        is_owner = (found.owner.uid, found.owner.name) == (context.uid, site_name(context))
-        is_current = report.service == status.service.public_key if status.attempt is None else found.is_recovering
+        ownership = report.ownership
+        if ownership.handed_to is not None:
+            continue  # A switchover has given the archive away.
+        is_owner = ownership.owner.uid == context.uid and ownership.owner.name == site_name(context)
+        is_current = ownership.is_recovering if is_recovering else report.service == status.service.public_key
         if is_owner and is_current and location_of(pod) == location_digest(context):
             return report
     return None

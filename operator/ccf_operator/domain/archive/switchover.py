@@ -7,13 +7,14 @@ archive accepts either that attempt's claim or the handover, whichever comes fir
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 
 from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.spec import Recovery
-from ccf_operator.contract.archive import Result, Task
+from ccf_operator.contract.archive import ArchiveReport, Result, Task
 from ccf_operator.domain.archive.acknowledgements import standby_obstacle
 from ccf_operator.domain.archive.claim import archive_claim_hold
 from ccf_operator.domain.archive.leaving import location_to_close
@@ -45,14 +46,20 @@ def switchover_obstacle(context: ReadOnlyContext, to_site: str) -> str | None:
         return "A switchover requires a service that has a primary and no unresolved recovery."
     if has_moved(context) or location_to_close(context) is not None:
         return "The archive is being moved. Wait until its previous location is closed, which can take 15 minutes."
-    for pod in own_pods(observation, Kind.ARCHIVER):
-        report = observation.archive_reports.get(pod.name)
-        if report is None or report.result is not Result.WORKING or report.problem or not pod.scanner.running:
-            continue
+    for report in _reports_of_working_archivers(context):
         is_current = report.service == status.service.public_key and (report.lag_seconds or 0) <= MAX_LAG_SECONDS
         if is_current and report.standbys is not None:
             return standby_obstacle(context, report.standbys, to_site)
     return f"The archive is not up to date. See the status of CCFArchive {observation.archive.name}."
+
+
+def _reports_of_working_archivers(context: ReadOnlyContext) -> Iterator[ArchiveReport]:
+    for pod in own_pods(context.observation, Kind.ARCHIVER):
+        report = context.observation.archive_reports.get(pod.name)
+        if report is None or not pod.scanner.running:
+            continue  # The last report of a stopped archiver says nothing about the present.
+        if report.result is Result.WORKING and not report.problem:
+            yield report
 
 
 def handover_hold(context: ReadOnlyContext) -> AttemptState | None:
@@ -98,5 +105,6 @@ def handover_pod(context: ReadOnlyContext) -> ArchivePod:
         to_site=attempt.to_site,
         tx_id=best.tx_id,
     )
-    may_start = status.quorum.verdict is Verdict.LOST and all(one.attempt is None for one in status.live_nodes())
+    has_live_candidate = any(record.attempt is not None for record in status.live_nodes())
+    may_start = status.quorum.verdict is Verdict.LOST and not has_live_candidate
     return found if may_start else replace(found, wanted=replace(found.wanted, create=None))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from datetime import timedelta
 
 from ccf_operator.api.decision import RefusedDecision
@@ -25,6 +26,14 @@ TOO_LATE_TO_ABORT = "The archive already belongs to this site, so the takeover c
 _NOT_A_STANDBY = "This network is not a standby. Create the decision at the site that must take over."
 
 
+@dataclass(frozen=True)
+class _Tokens:
+    """The tokens of this period and of the one before it. A decision may give either."""
+
+    current: str
+    previous: str
+
+
 def fail_over(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str]:
     """Return the ruling that takes the archive over from a fenced site, and a message."""
     site = context.status.archive
@@ -32,10 +41,11 @@ def fail_over(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling,
         raise RefusedDecision(_NOT_A_STANDBY)
     if (problem := failover_obstacle(context, site)) is not None:
         raise RefusedDecision(problem)
-    if decision.spec.token not in (tokens := _valid_tokens(context, site)):
+    tokens = _valid_tokens(context, site)
+    if decision.spec.token not in (tokens.current, tokens.previous):
         raise RefusedDecision(
             "The token has expired or does not match the current state of the archive. Review "
-            f"status.archive.possibleLoss again. The current token is {tokens[0]}."
+            f"status.archive.possibleLoss again. The current token is {tokens.current}."
         )
     if decision.spec.fenced_site != site.active_site:
         raise RefusedDecision(
@@ -73,16 +83,27 @@ def failover_obstacle(context: ReadOnlyContext, site: SiteStatus) -> str | None:
 
 
 def _node_obstacle(context: ReadOnlyContext) -> str | None:
+    """Return why the site's own nodes prevent a failover, or None."""
     status = context.status
-    if not status.is_unclaimed or status.service.public_key is None:
+    has_unclaimed_service = status.is_unclaimed and status.service.public_key is not None
+    if not has_unclaimed_service:
         return None if has_stopped(context) else "The nodes of this site have not terminated yet."
-    answers = filter(None, map(context.answers, status.live_nodes()))
-    is_open = any(answer.network and answer.network.service_status == ServiceState.OPEN for answer in answers)
-    return "The members have just opened the new service." if is_open and status.service.opened_at is None else None
+    # Such a service may be running, but the decision must not rest on a status that still calls it unopened.
+    if status.service.opened_at is None and _reports_open_service(context):
+        return "The members have just opened the new service."
+    return None
+
+
+def _reports_open_service(context: ReadOnlyContext) -> bool:
+    answers = filter(None, map(context.answers, context.status.live_nodes()))
+    return any(answer.network and answer.network.service_status == ServiceState.OPEN for answer in answers)
 
 
 def _has_other_destination(context: ReadOnlyContext, site: SiteStatus) -> bool:
-    return has_moved(context) if site.unclaimed is None else site.unclaimed.location != location_digest(context)
+    """Return whether the CCFArchive names another location than the one that the status describes."""
+    if site.unclaimed is not None:
+        return site.unclaimed.location != location_digest(context)
+    return has_moved(context)
 
 
 def _describe_move(context: ReadOnlyContext, site: SiteStatus) -> str:
@@ -95,25 +116,40 @@ def _describe_move(context: ReadOnlyContext, site: SiteStatus) -> str:
 
 def failover_token(context: ReadOnlyContext, site: SiteStatus) -> str | None:
     """Return the token, or None if no failover is possible."""
-    return _valid_tokens(context, site)[0] if failover_obstacle(context, site) is None else None
+    return _valid_tokens(context, site).current if failover_obstacle(context, site) is None else None
 
 
-def _valid_tokens(context: ReadOnlyContext, site: SiteStatus) -> list[str]:
-    """Return the current token first. All tokens expire when the active site serves again after a silence."""
-    situation = [context.uid, site.role, location_digest(context), site.epoch, context.status.counters.next_attempt]
-    situation.append(site.absence)
+def _valid_tokens(context: ReadOnlyContext, site: SiteStatus) -> _Tokens:
+    period = int(context.now.timestamp() // TOKEN_PERIOD.total_seconds())
+    return _Tokens(current=_token(context, site, period), previous=_token(context, site, period - 1))
+
+
+def _token(context: ReadOnlyContext, site: SiteStatus, period: int) -> str:
+    """Return a digest of the situation that the administrator has reviewed, so that any change to it ends the token."""
+    situation: list[object] = [
+        context.uid,
+        site.role,
+        location_digest(context),
+        site.epoch,
+        context.status.counters.next_attempt,
+        site.absence,
+    ]
     if site.unclaimed is not None:
         situation += [site.unclaimed.service, context.status.service.public_key]
+    # All tokens expire when the active site serves again after a silence.
     silence = ended_silence(context, site)
     returned = f"after {silence.timestamp():.0f}" if silence is not None else "None"
-    current = int(context.now.timestamp() // TOKEN_PERIOD.total_seconds())
-    return [f"failover-{digest([*situation, period, returned], length=8)}" for period in (current, current - 1)]
+    return f"failover-{digest([*situation, period, returned], length=8)}"
 
 
 def abort_token(context: ReadOnlyContext, promotion: Promotion) -> str | None:
     """Return the token that aborts a failover, while its claim is not known to be written."""
     record = context.status.decision(promotion.decision)
-    if record is None or promotion.claimed_at or promotion.aborted_by or not context.status.is_standby:
+    if record is None:
+        return None  # A switchover has no decision at this site.
+    if promotion.claimed_at:
+        return None  # The archive already belongs to this site.
+    if promotion.aborted_by or not context.status.is_standby:
         return None
     return f"promotion-{digest([context.uid, record.uid], length=8)}"
 

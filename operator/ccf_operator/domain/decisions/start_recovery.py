@@ -36,7 +36,9 @@ def start(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str
     The operator stops any running nodes in later reconciles.
     """
     status, to_site = context.status, decision.spec.to_site
-    if (to_site is None) == (decision.spec.action is Action.SWITCHOVER):
+    is_switchover = decision.spec.action is Action.SWITCHOVER
+    names_site = to_site is not None
+    if is_switchover != names_site:
         raise RefusedDecision("The action Switchover requires toSite, and no other action accepts it.")
     refuse_if(why_not_start(status))
     token = next_recovery_token(status, context.uid)
@@ -46,7 +48,9 @@ def start(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str
             f"The token does not match the next recovery of this service. The current token is {token}."
         )
     lost = judge_service_loss(context, view_recorded_service(context)).permits_fencing
-    if (to_site is not None or not lost) and (problem := obstacle(context, to_site)):
+    # A service that is already lost has nothing to lose by a recovery. A switchover is always checked.
+    needs_check = is_switchover or not lost
+    if needs_check and (problem := obstacle(context, to_site)):
         raise RefusedDecision(f"{problem} No node was stopped.")
     number = status.counters.next_attempt
     begun = Start(
@@ -62,16 +66,19 @@ def start(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str
         return StartRecovery(begun), join_sentences(plan, standby_warning(context, to_site))
     if lost:
         return StartRecovery(begun), f"Recovery attempt {number} begins."
+    return StartRecovery(begun), _describe_stop(context, number)
+
+
+def _describe_stop(context: ReadOnlyContext, number: int) -> str:
+    """Return the message for a recovery that must first stop a service that may have a quorum."""
     approval_notice = "The attempt will require approval, because too few volumes can be proven to hold all writes."
     if context.spec.recovery.standing_approval is not None:
         approval_notice += " The standing approval may give it."
-    return StartRecovery(begun), (
-        join_sentences(
-            f"The operator stops all nodes of the service. Recovery attempt {number} begins when their termination "
-            "proves the quorum loss.",
-            "" if _can_rule_out_loss(context) else approval_notice,
-            _warn_of_running_nodes(context),
-        )
+    return join_sentences(
+        f"The operator stops all nodes of the service. Recovery attempt {number} begins when their termination "
+        "proves the quorum loss.",
+        "" if _can_rule_out_loss(context) else approval_notice,
+        _warn_of_running_nodes(context),
     )
 
 
@@ -105,9 +112,10 @@ def obstacle(context: ReadOnlyContext, to_site: str | None = None) -> str | None
         )
     if unbound := _unbound_ledgers(context):
         return f"These PVCs are not bound: {', '.join(unbound)}."
-    return next(
-        (short for nodes in (known.nodes, *known.pending) if (short := _describe_missing_volumes(context, nodes))), None
-    )
+    for nodes in (known.nodes, *known.pending):
+        if shortage := _describe_missing_volumes(context, nodes):
+            return shortage
+    return None
 
 
 def _unbound_ledgers(context: ReadOnlyContext) -> list[str]:
@@ -167,4 +175,5 @@ def may_stop_service(context: ReadOnlyContext) -> bool:
     running = (record for record in context.status.service_nodes() if record.ended is None)
     pods = (context.pod(record) for record in running if not has_refused_labels(context.status, record.name))
     have_clients = any(pod is not None and is_selected_by_service(pod) for pod in pods)
-    return context.observation.status.start is not None and not have_clients
+    is_request_stored = context.observation.status.start is not None
+    return is_request_stored and not have_clients

@@ -50,9 +50,10 @@ def with_stuck_quorum(context: ReadOnlyContext, loss: QuorumLoss) -> QuorumLoss:
         "no longer waits for the unresponsive ones."
     )
     if is_wait_over(context) and fencing_obstacle(context) is None and is_archive_checked(context):
-        return QuorumLoss(False, why, Deadlock.CONFIRMED)
+        return QuorumLoss(proven=False, why=why, deadlock=Deadlock.CONFIRMED)
     if any(is_being_fenced(context, record) for record in leaderless_nodes(context)):
-        return QuorumLoss(False, why, Deadlock.EXPECTED)
+        # Fencing has begun. This verdict permits no more of it.
+        return QuorumLoss(proven=False, why=why, deadlock=Deadlock.EXPECTED)
     return loss
 
 
@@ -94,7 +95,8 @@ def joiner_obstacle(context: ReadOnlyContext) -> str | None:
     """Return an obstacle if the quorum may only be waiting for a new node to load its snapshot."""
     voters = voting_node_ids(context.status)
     for record in silent_or_stuck_nodes(context):
-        if record.joined_at is None and record.node_id in voters and is_reported_running(context, record):
+        is_new_voter = record.joined_at is None and record.node_id in voters
+        if is_new_voter and is_reported_running(context, record):
             return f"Node {record.name} has never caught up, and may be loading a snapshot."
     return None
 
@@ -110,7 +112,8 @@ def policy_obstacle(context: ReadOnlyContext) -> str | None:
         return "An administrator has paused recovery."
     if status.service.opened_at is None or status.is_superseded:
         return "This network has no open service."
-    if status.prior_networks or (status.attempt is not None and status.attempt.winner is not None):
+    has_winner = status.attempt is not None and status.attempt.winner is not None
+    if status.prior_networks or has_winner:
         return "The members may have opened a recovered service."
     return None
 
@@ -121,11 +124,13 @@ def ledger_obstacle(context: ReadOnlyContext) -> str | None:
     assert known is not None
     terminated = [record for record in context.status.service_nodes() if record.ended is not None]
     stoppable = [record for record in leaderless_nodes(context) if _can_be_stopped(context, record)]
-    readable = {record.node_id for record in (*terminated, *stoppable) if _has_whole_ledger(context, record)}
-    is_covered = all(
-        len(readable.intersection(nodes)) >= deciding_minority(len(nodes)) for nodes in (known.nodes, *known.pending)
+    readable = {record.node_id for record in (*terminated, *stoppable) if _is_ledger_usable(context, record)}
+    configurations = (known.nodes, *known.pending)
+    overlaps_every_quorum = all(
+        len(readable.intersection(nodes)) >= deciding_minority(len(nodes)) for nodes in configurations
     )
-    if not is_covered or survivors_to_keep(context):
+    # The writes of a survivor to keep do not reach its volume, so stopping it would destroy its ledger.
+    if not overlaps_every_quorum or survivors_to_keep(context):
         return "Without the unresponsive nodes, too few ledgers are known to be complete and readable."
     return None
 
@@ -134,26 +139,34 @@ def _can_be_stopped(context: ReadOnlyContext, record: NodeRecord) -> bool:
     return is_reported_running(context, record) and not is_sync_stuck(context, record)
 
 
-def _has_whole_ledger(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    """Return whether a candidate can read all that a node wrote. `trustMachineDisks` is no proof of that."""
-    status = context.status
-    if record.node_id is None or record.backfill is not None or is_known_as_damaged(status, record.volume):
+def _is_ledger_usable(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    return _has_whole_ledger(context.status, record) and _can_run_candidate(context, record)
+
+
+def _has_whole_ledger(status: NetworkStatus, record: NodeRecord) -> bool:
+    """Return whether a node's volume provably holds the whole ledger. `trustMachineDisks` is no proof of that."""
+    if record.node_id is None or record.joined_at is None:
+        return False  # The node has never caught up.
+    if record.backfill is not None:
+        return False  # Its older ledger files are still being copied.
+    if is_known_as_damaged(status, record.volume):
         return False
     if not is_latest_generation(status, record.volume, record.generation):
-        return False
+        return False  # Another node has used the volume since.
     if doubt_despite_trusted_disks(status, record.node_id) is not None:
-        return False
-    return (
-        record.joined_at is not None
-        and start_recovery.will_have_all_writes(record)
-        and _can_run_candidate(context, record)
-    )
+        return False  # The node had its own VM, or failed the write check.
+    return start_recovery.will_have_all_writes(record)
 
 
 def _can_run_candidate(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    full = {one.object_name for one in context.status.obstacles if one.reason == ObstacleReason.VOLUME_FULL}
-    if record.volume in full or _has_disk_failed(context.status, record) or why_not_readable(context, record.volume):
+    """Return whether a candidate is expected to start on a node's volume, and to read it."""
+    status = context.status
+    full_volumes = {one.object_name for one in status.obstacles if one.reason == ObstacleReason.VOLUME_FULL}
+    if record.volume in full_volumes:
         return False
+    if _has_disk_failed(status, record) or why_not_readable(context, record.volume):
+        return False
+    # The volume may be usable only on this Kubernetes node.
     return record.machine is not None and accepts_pods(context.observation, record.machine.name)
 
 
@@ -166,7 +179,8 @@ def _has_disk_failed(status: NetworkStatus, record: NodeRecord) -> bool:
 
 def _pod_obstacle(context: ReadOnlyContext) -> str | None:
     fallback = context.status.fallback
-    if not may_start_candidate(context) or (fallback is not None and fallback.failure is not None):
+    has_fallback_failed = fallback is not None and fallback.failure is not None
+    if not may_start_candidate(context) or has_fallback_failed:
         return "The operator has no usable image or security policy for the candidates."
     for refusal in context.observation.refusals:
         if isinstance(refusal.effect, CreateNode | UngatePod | DeletePod | ReleasePod):
@@ -177,9 +191,11 @@ def _pod_obstacle(context: ReadOnlyContext) -> str | None:
 def _archive_obstacle(context: ReadOnlyContext) -> str | None:
     if not context.status.is_site:
         return None
+    if problem := archive_claim_obstacle(context):
+        return problem
     check = owner_check_pod(context)
     failure = failure_of(context, check) if check is not None else None
-    return archive_claim_obstacle(context) or (f"The archive cannot be claimed: {failure}" if failure else None)
+    return f"The archive cannot be claimed: {failure}" if failure else None
 
 
 def is_archive_checked(context: ReadOnlyContext) -> bool:

@@ -30,23 +30,27 @@ _STORED_PRECISION = timedelta(milliseconds=1)
 def is_quorum_stuck(context: ReadOnlyContext, observed: ServiceView) -> bool:
     """Return whether the service cannot commit now, and cannot do so again without an unresponsive node."""
     known = context.status.configuration
-    if observed.primary is not None or known is None or known.service != observed.key:
-        return False
-    if any(testimony.primary is not None for testimony in observed.testimonies()):
-        return False
-    voters = frozenset(known.nodes).union(*known.pending)
+    if known is None or known.service != observed.key:
+        return False  # Without the voters, nothing is known about their majorities.
+    testimonies = observed.testimonies()
+    if observed.primary is not None or any(testimony.primary is not None for testimony in testimonies):
+        return False  # A primary may be committing, even if it does not answer the operator.
     leaderless = {id_or_name(record) for record in leaderless_nodes(context)}
-    if not depends_on_silent_nodes(context, known, leaderless) or may_have_unknown_voters(context, voters):
-        return False
+    if not depends_on_silent_nodes(context, known, leaderless):
+        return False  # The responding nodes can elect a primary once they reach each other.
+    voters = frozenset(known.nodes).union(*known.pending)
+    if may_have_unknown_voters(context, voters):
+        return False  # They may form a majority that the operator does not know.
     outside_a_quorum = leaderless | terminated_nodes(context.status.nodes)
-    return judge_loss(possibly_active(context, observed, known), outside_a_quorum, observed.testimonies()).proven
+    return judge_loss(possibly_active(context, observed, known), outside_a_quorum, testimonies).proven
 
 
 def silent_or_stuck_nodes(context: ReadOnlyContext) -> list[NodeRecord]:
     """Return the nodes that count as unresponsive: those without an answer, and those whose sync is stuck."""
     silent = nodes_without_answer(context)
     running = (record for record in context.status.service_nodes() if record.ended is None)
-    return [*silent, *(record for record in running if is_sync_stuck(context, record) and record not in silent)]
+    stuck = [record for record in running if is_sync_stuck(context, record) and record not in silent]
+    return [*silent, *stuck]
 
 
 def leaderless_nodes(context: ReadOnlyContext) -> list[NodeRecord]:
@@ -57,8 +61,10 @@ def leaderless_nodes(context: ReadOnlyContext) -> list[NodeRecord]:
 
 def _reports_no_primary(context: ReadOnlyContext, record: NodeRecord) -> bool:
     answers = context.answers(record)
-    if answers is None or read_survivor(context, record) is None or is_sync_stuck(context, record):
-        return False
+    if answers is None or read_survivor(context, record) is None:
+        return False  # The node has not reported its state in this service.
+    if is_sync_stuck(context, record):
+        return False  # Its answers can only prevent fencing.
     consensus = answers.consensus
     if consensus is None:
         return True  # The node is still waiting to join.
@@ -70,8 +76,12 @@ def _reports_no_primary(context: ReadOnlyContext, record: NodeRecord) -> bool:
 def depends_on_silent_nodes(context: ReadOnlyContext, known: Configuration, leaderless: Set[str]) -> bool:
     """Return whether the responding nodes are too few for a quorum. Otherwise, the service heals with its network."""
     silent = {id_or_name(record) for record in silent_or_stuck_nodes(context)} - leaderless
-    configurations = map(frozenset, (known.nodes, *known.pending))
-    return any(nodes & silent and len(nodes & leaderless) < majority(len(nodes)) for nodes in configurations)
+    for nodes in map(frozenset, (known.nodes, *known.pending)):
+        has_silent_voter = bool(nodes & silent)
+        has_responding_majority = len(nodes & leaderless) >= majority(len(nodes))
+        if has_silent_voter and not has_responding_majority:
+            return True
+    return False
 
 
 def may_have_unknown_voters(context: ReadOnlyContext, voters: Set[str]) -> bool:
@@ -98,9 +108,9 @@ def updated_stuck_quorum(context: ReadOnlyContext, observed: ServiceView) -> Stu
 
 def has_committed(context: ReadOnlyContext, observed: ServiceView, stuck: StuckQuorum) -> bool:
     """Return whether a node has reported a commit since the wait began, even between two reconciles."""
-    return (
-        observed.commit() != stuck.commit or raised_high_water_mark(context, observed) != context.status.high_water_mark
-    )
+    reports_other_commit = observed.commit() != stuck.commit
+    raises_mark = raised_high_water_mark(context, observed) != context.status.high_water_mark
+    return reports_other_commit or raises_mark
 
 
 def was_watched(context: ReadOnlyContext, since: datetime) -> bool:

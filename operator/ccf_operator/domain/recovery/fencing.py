@@ -57,19 +57,21 @@ def why_unusable(context: ReadOnlyContext, candidate: Candidate) -> str | None:
 
 def nodes_to_fence(context: ReadOnlyContext, candidate: Candidate, loss: QuorumLoss) -> list[NodeRecord]:
     """Return the nodes that may be stopped now to free a candidate's volume. `loss` describes the old service."""
+    unmarked = (record for record in context.status.nodes_on_volume(candidate.volume) if record.stop is None)
+    return [record for record in unmarked if _may_stop(context, record, loss)]
 
-    def may_stop(record: NodeRecord) -> bool:
-        if record.ended is not None:
-            return True
-        if is_sync_stuck(context, record) and not loss.proven:
-            return False  # It may never exit, so stopping it would not prove the loss.
-        return loss.permits_fencing and (record.attempt is not None or read_survivor(context, record) is not None)
 
-    return [
-        record
-        for record in context.status.nodes_on_volume(candidate.volume)
-        if record.stop is None and may_stop(record)
-    ]
+def _may_stop(context: ReadOnlyContext, record: NodeRecord, loss: QuorumLoss) -> bool:
+    if record.ended is not None:
+        return True  # Only its pod is left.
+    if not loss.permits_fencing:
+        return False  # The service may still have a quorum.
+    if is_sync_stuck(context, record) and not loss.proven:
+        return False  # It may never exit, so stopping it would not prove the loss.
+    if record.attempt is not None:
+        return True  # It belongs to a recovery attempt, so it cannot disprove the loss of the old service.
+    # A node that has reported its state has had its chance to disprove the loss.
+    return read_survivor(context, record) is not None
 
 
 def is_fenced(context: ReadOnlyContext, candidate: Candidate) -> bool:
@@ -85,10 +87,12 @@ def why_fencing_failed(context: ReadOnlyContext, candidate: Candidate, loss: Quo
     foreign = _foreign_pods(context, candidate.volume)
     if foreign and _waited(context.attempt, context.now) > context.spec.recovery.quorum_loss_window + STOPPING:
         return f"Pods that are not in the status may be writing to the volume: {', '.join(foreign)}."
-    running = _running_nodes(context.status, candidate)
-    if loss.proven and (hopeless := [r for r in running if is_termination_overdue(context, candidate, r)]):
-        state = unreported_state(hopeless[0], context.pod(hopeless[0])) or "There is no proof that it has terminated."
-        return join_sentences(f"Node {hopeless[0].name} may still be running.", state)
+    if not loss.proven:
+        return None  # The proof may still need the termination of these nodes.
+    for record in _running_nodes(context.status, candidate):
+        if is_termination_overdue(context, candidate, record):
+            state = unreported_state(record, context.pod(record)) or "There is no proof that it has terminated."
+            return join_sentences(f"Node {record.name} may still be running.", state)
     return None
 
 

@@ -102,7 +102,8 @@ def loss_beyond_terms(context: ReadOnlyContext, best: Candidate, assessment: Los
     findings, mark = list(assessment.findings), context.status.high_water_mark
     if mark is not None and mark.service == context.attempt.base_service:
         # A surviving node can report a later commit after the attempt has begun.
-        findings += find_loss_below_mark(context.attempt.model_copy(update={"base_high_water_mark": mark.tx_id}), best)
+        with_current_mark = context.attempt.model_copy(update={"base_high_water_mark": mark.tx_id})
+        findings += find_loss_below_mark(with_current_mark, best)
     for finding in findings:
         if isinstance(finding, BelowHighWaterMark):
             yield f"Committed transaction {finding.mark} is known to be missing."
@@ -154,8 +155,10 @@ def has_read_every_ledger(status: NetworkStatus) -> bool:
 def _judge_unread_volumes(
     context: ReadOnlyContext, standing: StandingApproval, unverified: list[Candidate]
 ) -> Covered | NotCovered:
+    """Return whether the case `OutOfService` covers the volumes that were not verified."""
     for candidate in unverified:
-        if candidate.result is not CandidateResult.UNREACHABLE or candidate.survey is not None:
+        was_never_read = candidate.result is CandidateResult.UNREACHABLE and candidate.survey is None
+        if not was_never_read:
             return NotCovered(f"Volume {candidate.volume} could be read, but its ledger was not recovered.")
         if not is_out_of_service(context, candidate.volume):
             return NotCovered(
@@ -187,6 +190,7 @@ def is_out_of_service(context: ReadOnlyContext, volume: str) -> bool:
         return False
     if record.machine in machines:
         return machines[record.machine].out_of_service
+    # The Kubernetes node was deleted, so only the termination of a CCF node on it can show that it had the taint.
     return any(
         node.ended.evidence is TerminationEvidence.OUT_OF_SERVICE
         for node in context.status.nodes_on_volume(volume)
@@ -197,7 +201,12 @@ def is_out_of_service(context: ReadOnlyContext, volume: str) -> bool:
 def loss_window(context: ReadOnlyContext) -> timedelta | None:
     """Return the length of the period in which the missing transactions were committed, or None if it is unknown."""
     mark, lost_at = context.status.high_water_mark, context.status.quorum.since
-    if mark is None or mark.service != context.attempt.base_service or mark.confirmed_at is None or lost_at is None:
+    if mark is None or mark.service != context.attempt.base_service or mark.confirmed_at is None:
+        return None  # No time is known up to which the best ledger holds every commit.
+    if lost_at is None:
         return None
-    end = max([lost_at, *(record.ended.at for record in _old_nodes(context) if record.ended is not None)])
-    return end - mark.confirmed_at if end >= mark.confirmed_at else None  # A clock was set back.
+    terminations = [record.ended.at for record in _old_nodes(context) if record.ended is not None]
+    start, end = mark.confirmed_at, max([lost_at, *terminations])
+    if end < start:
+        return None  # A clock was set back.
+    return end - start

@@ -48,7 +48,7 @@ def start(context: ReadOnlyContext, decision: DecisionView) -> tuple[Ruling, str
             f"The token does not match the next recovery of this service. The current token is {token}."
         )
     lost = judge_service_loss(context, view_recorded_service(context)).permits_fencing
-    # A service that is already lost has nothing to lose by a recovery. A switchover is always checked.
+    # The check keeps a running service from being stopped in vain. A switchover is always checked.
     needs_check = is_switchover or not lost
     if needs_check and (problem := obstacle(context, to_site)):
         raise RefusedDecision(f"{problem} No node was stopped.")

@@ -88,7 +88,8 @@ def _expire(store: BackupStore, backup: Manifest, pruned: Pruned) -> None:
         started_grace = store.expire_manifest(backup)
         has_stale_grace = not started_grace  # An earlier attempt started it, but could not delete the manifest.
         pruned.removed.append(backup.backup)
-    if has_stale_grace:  # Before the deletion, this would add a locked object in every attempt.
+    # Restart it only after the manifest is gone. Otherwise, each failed attempt would add a locked object.
+    if has_stale_grace:
         store.restart_grace(backup)
 
 

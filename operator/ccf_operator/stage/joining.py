@@ -333,7 +333,7 @@ def _received(
             refused_seqno = min(snapshot.seqno for snapshot in complete_snapshots([snapshot_directory]))
             request = replace(request, after=last_contiguous_seqno(history_directory), before=refused_seqno)
             continue
-        # The ledger is at fault. Reused files are links or copies, so their originals stay in the older generations.
+        # The ledger is at fault. Reused files are links or copies of older histories, or unverified downloads.
         clear(history_directory)
         if request.after == 0:
             break  # The sender provided every file, so another request would fail in the same way.

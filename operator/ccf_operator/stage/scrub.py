@@ -7,7 +7,7 @@ the same relative paths.
 from __future__ import annotations
 
 import shutil
-from collections.abc import Callable, Iterable, Sequence, Set
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -114,21 +114,21 @@ def _delete_obsolete_files(
 ) -> None:
     """Delete old snapshots, and empty the generations in `order.remove`.
 
-    No snapshot is deleted unless the ledger verifies a newer one, whose seqno is `newest_proven`.
+    Outside `order.remove`, a snapshot is deleted only if the ledger verifies a newer one, at seqno `newest_proven`.
     """
     lineage_directories = snapshot_directories(writable, lineage)
     if newest_proven is not None:
         # Only the lineage counts here, so that the snapshots of an abandoned branch do not displace current ones.
-        kept_seqnos = _newest_seqnos(lineage_directories, order.keep_snapshots)
-        _remove_old_snapshots(lineage_directories, kept_seqnos, newest_proven, say)
+        _remove_old_snapshots(lineage_directories, newest_proven, say, keep=order.keep_snapshots)
 
     if not is_complete_copy(order, ledger.survey, ledger.damage):
         return  # The other generations may hold the only intact copy of the ledger.
 
     if newest_proven is not None:
         pruned_directories = snapshot_directories(writable, order.prune)
-        kept_seqnos = _newest_seqnos([*pruned_directories, *lineage_directories], order.keep_snapshots)
-        _remove_old_snapshots(pruned_directories, kept_seqnos, newest_proven, say)
+        _remove_old_snapshots(
+            pruned_directories, newest_proven, say, keep=order.keep_snapshots, also_counted=lineage_directories
+        )
     for number in order.remove:
         _empty(writable / directory_name(number))
 
@@ -156,12 +156,17 @@ def _newest_seqnos(directories: Sequence[Path], count: int) -> set[int]:
     return set(sorted(seqnos, reverse=True)[:count])
 
 
-def _remove_old_snapshots(directories: Sequence[Path], kept_seqnos: Set[int], newest_proven: int, say: Say) -> None:
-    """Delete the snapshots before `newest_proven` that are not in `kept_seqnos`, and the unfinished ones it supersedes.
+def _remove_old_snapshots(
+    directories: Sequence[Path], newest_proven: int, say: Say, *, keep: int, also_counted: Sequence[Path] = ()
+) -> None:
+    """Delete the snapshots in `directories` that are older than `newest_proven`, and the unfinished ones it supersedes.
 
-    Later snapshots stay, because the ledger may verify them after more of its files are committed.
+    The `keep` newest snapshots of `directories` and `also_counted` stay. So do those after `newest_proven`, because the
+    ledger may verify them after more of its files are committed.
     """
+    # List these first. A snapshot that the node completes between the two listings is then never deleted.
     superseded = [snapshot for snapshot in complete_snapshots(directories) if snapshot.seqno < newest_proven]
+    kept_seqnos = _newest_seqnos([*directories, *also_counted], keep)
     expired = [snapshot.path for snapshot in superseded if snapshot.seqno not in kept_seqnos]
     abandoned = unfinished_snapshots(directories, newest_proven)
     for path in [*expired, *abandoned]:

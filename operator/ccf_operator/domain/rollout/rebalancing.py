@@ -40,8 +40,8 @@ MAX_FAILURES = 3
 RETRY_BACKOFF = Backoff(timedelta(minutes=10), timedelta(hours=1))
 """The shortest time between an abandoned move and an automatic retry."""
 
-_GIVEN_UP = frozenset({ReplacementCause.REQUESTED, ReplacementCause.ABSENT, ReplacementCause.UNHEALTHY})
-"""The causes of a replacement which show that nobody waits any longer for a new node to catch up."""
+_ENDS_CATCHING_UP = frozenset({ReplacementCause.REQUESTED, ReplacementCause.ABSENT, ReplacementCause.UNHEALTHY})
+"""The causes of a replacement that end the wait for a new node to catch up."""
 
 
 def is_rebalancing_wanted(spec: CCFNetworkSpec, placement: PlacementStatus) -> bool:
@@ -164,7 +164,7 @@ def follow_catching_up(
 
     Otherwise, a replacement in the old place would start the same move again.
     """
-    if replacement_cause(context, observed, new) not in _GIVEN_UP:
+    if replacement_cause(context, observed, new) not in _ENDS_CATCHING_UP:
         return placement, []
     return _abandon(context, placement.model_copy(update={"move": None}), f"Node {new.name} did not catch up.")
 

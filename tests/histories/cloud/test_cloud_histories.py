@@ -90,7 +90,6 @@ def _forget_retired_nodes(history):
             del history.ccf.processes[name]
 
 
-@pytest.mark.slow
 def test_two_years_of_weekly_pool_upgrades_leave_a_small_network_that_recovers_unattended():
     history = production_network()
     history.cluster.attach_time = history.cluster.detach_time = timedelta(0)  # This needs fewer reconciles.
@@ -106,7 +105,6 @@ def test_two_years_of_weekly_pool_upgrades_leave_a_small_network_that_recovers_u
     assert_reopens_unattended(history)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "seed",
     [

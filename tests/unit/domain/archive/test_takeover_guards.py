@@ -1,5 +1,7 @@
 """Each condition of a switchover, of a recovery's archive claim and of a standby's image holds by itself."""
 
+from dataclasses import replace
+
 import pytest
 
 from ccf_operator.api.attempt_status import ArchiveClaim, ArchiveClaimState
@@ -8,6 +10,7 @@ from ccf_operator.api.reasons import Reason
 from ccf_operator.api.service_status import QuorumStatus, Verdict
 from ccf_operator.api.site_status import ArchiveMemory, OpenLocation, Promotion, SiteRole, SiteStatus
 from ccf_operator.contract.archive import Ownership, Result, Site, Standbys
+from ccf_operator.contract.backup_report import Failure
 from ccf_operator.domain.archive.claim import (
     AWAITED_FOR,
     REPEAT_AFTER,
@@ -23,7 +26,9 @@ from ccf_operator.domain.archive.pods import location_digest
 from ccf_operator.domain.archive.readiness import image_problem
 from ccf_operator.domain.archive.switchover import handover_hold, handover_pod, settings_for_proof, switchover_obstacle
 from ccf_operator.domain.archive.takeover import has_stopped
+from ccf_operator.domain.helper_pods.policy import ARCHIVE_RETRY
 from ccf_operator.domain.observation import ContainerView, Terminated
+from ccf_operator.model.txid import TxID
 from support.domain.given import (
     NEW,
     OLD,
@@ -177,6 +182,9 @@ def claiming(result=CLAIMED, state=PENDING, pod=None, **changes):
     return recovering(state, pods={claimer.name: claimer}, **changes)
 
 
+DENIED = report(result=Result.WORKING, failure=Failure.ACCESS_DENIED, problem="denied")
+NO_SITE = {"site": {"memory": ArchiveMemory(is_unnamed=True)}, "archive": archive_view(site=None)}
+RETRIED = ARCHIVE_RETRY.total_seconds() + 1
 CLAIM_STATES = {
     "fresh result": (claiming(), CONFIRMED),
     "old result": (claiming(after=EXPIRED), FAILED),
@@ -187,6 +195,13 @@ CLAIM_STATES = {
     "waiver of a moved archive": (recovering(ArchiveClaimState.WAIVED, site=MOVED), ArchiveClaimState.WAIVED),
     "no result yet": (recovering(PENDING), PENDING),
     "no result in time": (recovering(PENDING, after=AWAITED_FOR.total_seconds() + 1), FAILED),
+    "slow writes": (recovering(PENDING, after=AWAITED_FOR.total_seconds() + 1, are_writes_slow=True), PENDING),
+    "first failure without a site": (claiming(DENIED, **NO_SITE), PENDING),
+    "failed retry without a site": (
+        claiming(DENIED, pod={"created_at": at(RETRIED)}, after=RETRIED, **NO_SITE),
+        FAILED,
+    ),
+    "old waiver": (recovering(ArchiveClaimState.WAIVED, after=EXPIRED), ArchiveClaimState.WAIVED),
     "recent confirmation": (recovering(CONFIRMED, after=EXPIRED - 1), CONFIRMED),
     "expired confirmation": (recovering(CONFIRMED, after=EXPIRED), PENDING),
 }
@@ -201,6 +216,24 @@ def test_claim_records_the_end_of_its_own_service_or_a_later_service():
     later = updated_archive_claim(claiming(CLAIMED.model_copy(update={"service": NEW, "recovery_count": 1})))
     assert (later.tx_id, later.later_service) == (None, NEW)
     assert updated_archive_claim(claiming()).tx_id == CLAIMED.tx_id
+
+
+def test_unconfirmed_claim_keeps_the_last_known_end_of_its_own_service():
+    def end(service, known=None):
+        running = attempt(claim=ArchiveClaim(since=START, tx_id=known))
+        archive = replace(archive_view(), service=service, tx_id=TxID(2, 30))
+        return updated_archive_claim(east(network={"attempt": running}, archive=archive)).tx_id
+
+    assert end(OLD) == TxID(2, 30)
+    assert end(OLD, known="2.40") == TxID(2, 40)
+    assert end(NEW) is None
+
+
+def test_unconfirmed_claim_names_its_problem():
+    denied = updated_archive_claim(claiming(DENIED))
+    assert (denied.problem, denied.failure) == ("denied", Failure.ACCESS_DENIED)
+    assert "Check the clocks" in updated_archive_claim(claiming(pod={"created_at": at(3600)})).problem
+    assert "has not finished" in updated_archive_claim(recovering(PENDING, after=EXPIRED)).problem
 
 
 def test_claim_pod_is_repeated_once_its_result_is_old():

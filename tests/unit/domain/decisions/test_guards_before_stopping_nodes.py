@@ -6,6 +6,7 @@ import pytest
 
 from ccf_operator.api.attempt_status import ArchiveClaim, ArchiveClaimState, Paused, Start, Timeline
 from ccf_operator.api.decision import Action, CCFRecoveryDecisionSpec, RefusedDecision
+from ccf_operator.api.label_status import RefusedLabels
 from ccf_operator.api.node_status import AbsenceCause, Backfill, NodeAbsence, StopReason
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource
 from ccf_operator.api.rollout_status import Fallback, FallbackFailure, FallbackReason, Revision
@@ -18,7 +19,7 @@ from ccf_operator.domain.archive.pods import ArchivePod
 from ccf_operator.domain.decisions import start_recovery, timed_fencing
 from ccf_operator.domain.effects import DeletePod
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod
-from ccf_operator.domain.observation import DecisionView, RefusedEffect, SyncReport
+from ccf_operator.domain.observation import ContainerView, DecisionView, RefusedEffect, SyncReport
 from ccf_operator.domain.quorum.quorum_loss import Deadlock, QuorumLoss
 from ccf_operator.domain.quorum.stuck_quorum import (
     is_quorum_stuck,
@@ -313,6 +314,20 @@ def test_nodes_stop_only_after_the_request_is_stored_and_the_clients_are_gone():
     assert not start_recovery.may_stop_service(stuck(network=requested, pods={"b": serving}))
 
 
+def test_stop_does_not_wait_for_a_terminated_node_or_a_label_that_cannot_be_removed():
+    requested = {"start": Start(token="t", attempt=1, decision="go", at=START)}
+    refused = {"refused_labels": RefusedLabels(nodes=["b"], first_replacement=100)}
+    serving = {name: pod(name, labels=labels_of(record(name, serving=True))) for name in "ab"}
+    assert start_recovery.may_stop_service(stuck(network=requested, pods={"a": serving["a"]}))
+    assert start_recovery.may_stop_service(stuck(network=requested | refused, pods={"b": serving["b"]}))
+
+
+def test_request_that_is_only_in_the_draft_stops_no_node():
+    network = stuck()
+    network.status.start = Start(token="t", attempt=1, decision="go", at=START)
+    assert not start_recovery.may_stop_service(network)
+
+
 def test_trusted_disks_rule_out_loss_without_a_boot_id(monkeypatch):
     monkeypatch.setattr(start_recovery, "switchover_obstacle", lambda *_: None)
     unknown_hosts = {"b": {"machine": None}, "c": {"machine": None}}
@@ -407,3 +422,21 @@ def test_silent_node_is_no_unknown_voter_if_it_is_a_voter_or_has_joined():
     voters = set(map(node_id, "abc"))
     assert not may_have_unknown_voters(stuck(c={"joined_at": None}), voters)
     assert not may_have_unknown_voters(stuck(others=[record("d", joined_at=START)]), voters)
+
+
+def test_silent_joiner_is_no_unknown_voter_once_it_is_being_fenced():
+    def has_unknown_voters(deleting):
+        network = stuck(
+            others=[record("d", stop=StopReason.FENCED)],
+            network={"attempt": attempt(timeline=Timeline(proven_at=at(WAIT)))},
+            pods={"d": pod("d", deleting=deleting)},
+        )
+        return may_have_unknown_voters(network, set(map(node_id, "abc")))
+
+    assert has_unknown_voters(deleting=False)
+    assert not has_unknown_voters(deleting=True)
+
+
+def test_joiner_that_never_started_is_no_unknown_voter():
+    network = stuck(others=[record("d", node_id=None)], pods={"d": pod("d", ccf=ContainerView())})
+    assert not may_have_unknown_voters(network, set(map(node_id, "abc")))

@@ -3,7 +3,7 @@
 import pytest
 
 from ccf_operator.api.attempt_status import ArchiveClaim, ArchiveClaimState, CandidateResult
-from ccf_operator.api.node_status import TerminationEvidence
+from ccf_operator.api.node_status import StopReason, TerminationEvidence
 from ccf_operator.api.restore_status import Adopted
 from ccf_operator.api.service_status import HighWaterMark, QuorumStatus
 from ccf_operator.api.spec import StandingApproval
@@ -57,7 +57,7 @@ def archive(state):
     return {"claim": ArchiveClaim(state=state, since=START)}
 
 
-def recovery(node=None, ledger=None, of=None, network=None, **observed):
+def recovery(node=None, ledger=None, of=None, network=None, others=(), **observed):
     """Return a recovery that has verified three volumes. `node` and `ledger` change those of node c."""
     last = record("c", **{"ended": terminated(), "machine": host_record("m2")} | (node or {}))
     known = {
@@ -66,7 +66,7 @@ def recovery(node=None, ledger=None, of=None, network=None, **observed):
         "quorum": QuorumStatus(since=at(10)),
         "volumes": [volume("v-a"), volume("v-b"), volume("v-c", machine="m2")],
     }
-    nodes = [record("a", ended=terminated()), record("b", ended=terminated()), last]
+    nodes = [record("a", ended=terminated()), record("b", ended=terminated()), last, *others]
     return context(status(*nodes, **known | (network or {})), **observed)
 
 
@@ -84,11 +84,14 @@ def judge(network, standing=BOTH_CASES, finding=TOO_FEW):
     return judge_standing_approval(network, StandingApproval.model_validate(standing), BEST, LossAssessment((finding,)))
 
 
+LOST_WRITES = {"ended": terminated(), "write_check": failed_write_check()}
 COVERED = {
     "all volumes verified": recovery(),
     "confirmed archive": recovery(of=archive(ArchiveClaimState.CONFIRMED)),
     "archive awaited long enough": recovery(of=archive(ArchiveClaimState.FAILED), after=ARCHIVE_WAIT.total_seconds()),
     "mark of another service": recovery(network={"high_water_mark": mark(tx_id="2.30", service=NEW)}),
+    "lost writes of a removed node": recovery(others=[record("d", stop=StopReason.RETIRED, **LOST_WRITES)]),
+    "late termination of a candidate": outage(others=[record("r-b", attempt=1, ended=terminated(after=61))]),
     "tainted host": outage(),
     "host deleted after its taint": outage(machines={}),
     "window equals the RPO": outage(network={"quorum": QuorumStatus(since=at(60))}),
@@ -107,6 +110,11 @@ NOT_COVERED = {
     "excluded volume": (recovery(of={"excluded": ["v-c"]}), "is excluded"),
     "later commit": (recovery(network={"high_water_mark": mark(tx_id="2.30")}), "2.30 is known to be missing"),
     "failed write check": (recovery(node={"write_check": failed_write_check()}), "not to have reached"),
+    "lost writes of a joiner": (recovery(others=[record("d", **LOST_WRITES)]), "not to have reached"),
+    "lost writes in the base attempt": (
+        recovery(node={"attempt": 1, **LOST_WRITES}, of={"number": 2, "base_attempt": 1}),
+        "not to have reached",
+    ),
     "deleted host": (recovery(node={"ended": terminated(TerminationEvidence.MACHINE_DELETED)}), "was deleted"),
     "running node": (recovery(node={"ended": None}), "may still be running"),
     "voter without a record": (recovery(node={"node_id": None}), "knows no volume"),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
@@ -39,6 +40,9 @@ from ccf_operator.model.names import CLIENT_PORT
 
 REQUEST_TIMEOUT = 30.0
 """Seconds for a whole request, which can carry a large proposal through a port forward."""
+READY_TIMEOUT = 5.0
+"""Seconds that a session waits for its node to become ready for members. A new node usually needs less than one."""
+READY_POLL_SECONDS = 0.2
 
 
 @dataclass(frozen=True)
@@ -167,11 +171,28 @@ async def open_session(
     if node is not None:
         network = await with_pod(kubectl, network, node)
     async with routes(kubectl.within(network.namespace), connectivity) as open_routes:
-        node_answers = await query_nodes(open_routes, network)
+        node_answers = await _query_until_ready(open_routes, network, node)
         async with connect_session(
             kubectl, open_routes, network, node_answers, node=node, known=known, repeated=repeated
         ) as session:
             yield session
+
+
+async def _query_until_ready(open_routes: Routes, network: Network, node: str | None) -> Mapping[str, NodeAnswers]:
+    """Query the nodes, and repeat that for a short time while the session's node is not ready for members.
+
+    A new node closes their connections until it has committed its certificate (CCF facts §1). The status can ask the
+    members to open the service before then.
+    """
+    clock = asyncio.get_running_loop().time
+    deadline = clock() + READY_TIMEOUT
+    while True:
+        node_answers = await query_nodes(open_routes, network)
+        pod = choose_node(network, node_answers, node)
+        reports_not_ready = node_answers[pod.name].ready_gov is False
+        if not reports_not_ready or clock() >= deadline:
+            return node_answers
+        await asyncio.sleep(READY_POLL_SECONDS)
 
 
 @asynccontextmanager

@@ -7,7 +7,7 @@ from collections import Counter
 
 import pytest
 
-from ccf_operator.kube.request_queue import AT_ONCE, MAX_LOW_PRIORITY_REQUESTS
+from ccf_operator.kube.request_queue import AT_ONCE, MAX_LOW_PRIORITY_REQUESTS, Lane
 from integration.manifests import minimal
 from integration.world.proxy import Call
 
@@ -15,22 +15,27 @@ BROKEN = 60
 
 
 class Load:
-    """Counts concurrent requests, both in total and for the networks that cannot start."""
+    """Counts the concurrent requests of each lane, both in total and for the networks that cannot start."""
 
     def __init__(self) -> None:
         self.most: Counter[str] = Counter()
-        self._now: Counter[str] = Counter()
+        self._now = {lane: Counter() for lane in Lane}
 
     async def begins(self, call: Call) -> None:
         if not call.watches:
-            for kind in self._kinds(call):
-                self._now[kind] += 1
-                self.most[kind] = max(self.most[kind], self._now[kind])
+            now = self._now[self._lane(call)]
+            now.update(self._kinds(call))
+            self.most |= now
             await asyncio.sleep(0.02)  # simulates a busy API server
 
     async def ends(self, call: Call) -> None:
         if not call.watches:
-            self._now.subtract(self._kinds(call))
+            self._now[self._lane(call)].subtract(self._kinds(call))
+
+    def _lane(self, call: Call) -> Lane:
+        if not call.writes:
+            return Lane.READS
+        return Lane.POD_WRITES if "/pods" in call.path else Lane.OTHER_WRITES
 
     def _kinds(self, call: Call) -> list[str]:
         return ["all", *(["broken"] if "broken-" in f"{call.path} {call.query}" else [])]

@@ -10,7 +10,7 @@ import sys
 import threading
 from collections.abc import AsyncIterator
 from contextlib import redirect_stderr, redirect_stdout
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import UTC, date, datetime
 from pathlib import Path
 from typing import Any, TextIO
@@ -62,6 +62,8 @@ class Workstation:
     people: list[GeneratedMember]
     """The network's members, in order."""
     given: dict[str, GeneratedMember]
+    _captures: list[_ThreadCapture] = field(default_factory=list)
+    """Keeps replaced streams alive, because the operator's thread may be inside a `print` that holds no reference."""
 
     def file(self, name: str) -> str:
         return str(self.directory / name)
@@ -70,6 +72,7 @@ class Workstation:
         """Run `kubectl ccf` in a thread of this process."""
         where = ("--kubeconfig", str(self.control_plane.kubeconfig), "--namespace", self.world.namespace)
         with redirect_stdout(_ThreadCapture(sys.stdout)) as out, redirect_stderr(_ThreadCapture(sys.stderr)) as err:
+            self._captures += [out, err]
             return await asyncio.to_thread(_run, [*words, *where], out, err)
 
     async def succeed(self, *words: str) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -59,3 +60,10 @@ async def test_poll_with_a_working_proxy_does_not_rely_on_a_probe_from_before_it
     early.cancel()
     async with asyncio.timeout(10):
         assert await sites.is_answering(URL, OLD, proxy_works=True) is False
+
+
+async def test_an_unexpected_error_in_a_probe_does_not_cancel_the_loop_of_the_agent(sites, monkeypatch):
+    monkeypatch.setattr(reading, "is_answering", AsyncMock(side_effect=ZeroDivisionError))
+    with pytest.RaisesGroup(ZeroDivisionError):
+        await probe_services([OLD], sites, None)
+    assert asyncio.current_task().cancelling() == 0

@@ -19,6 +19,7 @@ from ccf_operator.kube.gateway import Gateway
 from ccf_operator.kube.parsing import claim_view, pod_view
 from ccf_operator.model import labels
 from ccf_operator.render.node_spec import Platform
+from ccf_operator.runtime.interruptible_sleep import interruptible_sleep
 from support.domain import given
 from unit.controller import virtual_time
 from unit.controller.api_server import Answer, ApiServer
@@ -305,3 +306,13 @@ def test_node_waits_only_for_the_creation_of_its_own_pvc():
     claim, first, second = jobs_for([fx.CreateClaim("new"), fx.CreateNode("a"), fx.CreateNode("b")])
     assert must_wait(first, [claim], status)
     assert not must_wait(second, [claim], status)
+
+
+@simulated
+async def test_an_unexpected_error_in_an_effect_does_not_cancel_the_loop_of_the_network():
+    network = Network()
+    network.server.call_api = AsyncMock(side_effect=ZeroDivisionError)
+    with pytest.RaisesGroup(ZeroDivisionError):
+        await network.reconcile(TRAFFIC)
+    assert asyncio.current_task().cancelling() == 0
+    await interruptible_sleep(asyncio.Event(), 1)

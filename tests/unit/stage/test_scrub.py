@@ -5,12 +5,14 @@ from __future__ import annotations
 import os
 import shutil
 from contextlib import closing
+from itertools import count
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from ccf_operator.ccf.ledger.checkpoints import SAMPLE, SAMPLES
+from ccf_operator.ccf.ledger.snapshots import complete_snapshots
 from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.contract.scrub_report import ScrubReport, dump_report, parse_report
 from ccf_operator.contract.stage_report import ExitCode
@@ -87,6 +89,24 @@ def test_pruning_removes_old_snapshots_and_keeps_the_newest_proven_snapshot(volu
     found = scrub(volume, volume, ScrubOrder(0, keep_snapshots=1), silent)
     assert names(snapshots) == {"snapshot_42_45.committed", "snapshot_167_174.committed"}
     assert found.snapshots == 2
+
+
+@pytest.mark.parametrize("listings_before", [1, 2, 3])
+def test_snapshot_that_is_completed_during_a_scrub_is_kept_if_the_limit_allows_it(
+    volume: Path, monkeypatch: pytest.MonkeyPatch, listings_before: int
+) -> None:
+    late = volume / "gen-0" / "snapshots" / "snapshot_13_20.committed"
+    listings = count(1)
+
+    def list_then_complete(directories):
+        listed = complete_snapshots(directories)
+        if next(listings) == listings_before:
+            late.write_bytes(b"")
+        return listed
+
+    monkeypatch.setattr("ccf_operator.stage.scrub.complete_snapshots", list_then_complete)
+    scrub(volume, volume, ScrubOrder(0, keep_snapshots=3), silent)
+    assert late.exists()
 
 
 def test_old_snapshots_of_earlier_generations_are_pruned(tmp_path: Path) -> None:

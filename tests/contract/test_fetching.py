@@ -22,6 +22,7 @@ from ccf_operator.contract.layout import INCOMING
 from ccf_operator.contract.stage_plan import StagePlan
 from ccf_operator.stage import node_files
 from ccf_operator.stage.backfill import backfill
+from ccf_operator.stage.fetch_snapshot import SnapshotFetcher
 from ccf_operator.stage.history import last_contiguous_seqno
 from ccf_operator.stage.joining import HistoryRequest, Part
 from ccf_operator.stage.reading import Reading
@@ -221,6 +222,29 @@ async def test_new_volume_falls_back_to_a_sender_if_it_cannot_use_a_fetched_snap
         service.sender_requests.clear()
         await service.staged(sandbox.root / why, joiner)
         assert [request.part for request in service.sender_requests[:1]] == [Part.SNAPSHOT], why
+
+
+async def test_new_volume_refuses_a_fetched_snapshot_that_does_not_match_its_receipt(sandbox: Sandbox) -> None:
+    service = await serving(sandbox)
+    intact = service.snapshot.read_bytes()
+    damage(service.snapshot)
+    new = await service.started("new")
+    assert (new / "gen-0" / "snapshots" / service.snapshot.name).read_bytes() == intact
+
+
+async def test_snapshot_is_not_fetched_onto_a_volume_that_it_would_nearly_fill(
+    sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    service = await serving(sandbox)
+    (target := sandbox.root / "fetched").mkdir()
+    fetcher = SnapshotFetcher([service.address], target, silent)
+    ledger = survey([sandbox.root / "source" / "gen-0" / "ledger"])
+    with monkeypatch.context() as patched:
+        patched.setattr(shutil, "disk_usage", lambda _path: SimpleNamespace(free=2 * service.snapshot.stat().st_size))
+        assert await asyncio.to_thread(fetcher.newest_proven, ledger, service.seqno - 1) is None
+    assert names(target) == set()
+    await asyncio.to_thread(fetcher.newest_proven, ledger, service.seqno - 1)
+    assert names(target) == {service.snapshot.name}
 
 
 async def test_backfill_needs_no_sender_if_the_chunks_and_snapshot_evidence_are_available(

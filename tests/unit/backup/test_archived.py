@@ -88,6 +88,19 @@ def test_an_archived_object_is_not_deleted_for_a_damaged_source(s3, store, tmp_p
     assert list(s3.objects.values()) == [b"intact"]
 
 
+def test_a_file_that_disappears_before_it_is_read_back_is_uploaded_again(s3, store, first, tmp_path):
+    earlier, lost = set(files(s3)), []
+
+    def lose_one_new_file(request):
+        if request.method == "GET" and request.key in set(files(s3)) - earlier and not lost:
+            lost.append(request.key)
+            del s3.objects[request.key]
+
+    s3.refuse = lose_one_new_file
+    assert copy(tmp_path / "volume", store, order("second")).verified
+    assert lost[0] in s3.objects
+
+
 def test_a_backup_fails_if_new_objects_are_archived_immediately(s3, store, first, tmp_path):
     s3.refuse = lambda request: (409, "BlobArchived") if request.method == "GET" and "/files/" in request.key else None
     with pytest.raises(Archived):

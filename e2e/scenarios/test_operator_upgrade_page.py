@@ -31,6 +31,7 @@ UPGRADE_PAGES = {
     "d4580347": "operate/upgrade-the-operator.md",
     "d41ba519": "operate/upgrade-the-operator.md",
     "5a2af9da": "operate/upgrade-the-operator.md",
+    "349473bb": "operate/upgrade-the-operator.md",
 }
 """The older releases, and the page on which each documents the upgrade of the operator."""
 

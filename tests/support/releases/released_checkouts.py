@@ -9,7 +9,7 @@ import pytest
 
 from support.docs.pages import ROOT
 
-LATEST_RELEASE = "349473bb"
+LATEST_RELEASE = "db79448a"
 
 
 def unpack(release: str, directory: Path, *paths: str) -> Path:

@@ -27,6 +27,7 @@ from model.zones import PREFERRED, ZonedHistory, ZonedKubernetes
 _KILLED_BY_REBOOT = 255
 _REPLICATED = 3
 """How many of the newest committed entries a joiner gets from CCF, because they follow the last snapshot."""
+_PHASE_DELAY = timedelta(seconds=1)
 _LONGEST_COPY = timedelta(minutes=2)
 
 
@@ -81,6 +82,8 @@ class CloudKubernetes(ZonedKubernetes):
         self.autoscaler = None
         self._helper_hosts: dict[str, str] = {}
         self._helper_starts: dict[str, datetime] = {}
+        self._terminated_at: dict[str, datetime] = {}
+        """When the termination of each pod was reported, by UID."""
         self._now = None
 
     # Hosts
@@ -149,16 +152,28 @@ class CloudKubernetes(ZonedKubernetes):
         if claim.storage_class not in STORAGE_CLASSES:
             return
         terms = self._terms[pod.uid]
-        load = Counter(other.machine for other in self.pods.values() if not other.terminal and not other.rejected)
+        load = Counter(other.machine for other in self.pods.values() if self._occupies_host(other))
         feasible = [
             host
             for host in self._hosts_for(claim)
             if host not in self.full and load[host] < self.pods_per_host and self._passes_filters(pod, terms, host)
         ]
         if feasible:
-            pod.machine = min(feasible, key=lambda host: (self._penalties(terms, host), load[host]))
+            best = self._best_hosts(pod, feasible)
+            pod.machine = min(best, key=lambda host: (load[host], -self._pods_in_zone(host)))
             claim.machine = claim.machine or pod.machine
             claim.affinity = ({self.key: frozenset({self.zone(pod.machine)})},)
+
+    def _occupies_host(self, pod):
+        """A kubelet reports the termination of CCF before it makes the pod's phase final."""
+        is_phase_final = self._now - self._terminated_at.get(pod.uid, self._now) >= _PHASE_DELAY
+        return not pod.rejected and not (pod.terminal and is_phase_final)
+
+    def _remove_if_done(self, pod):
+        """A kubelet removes a deleted pod only after it has made its phase final."""
+        host = self.machines.get(pod.machine or "")
+        if host is None or host.forgets_pods or not self._occupies_host(pod):
+            super()._remove_if_done(pod)
 
     def _helper_host(self, scanner, claim):
         """A helper pod runs alongside the node that uses its volume, or else on any host in the zone."""
@@ -189,6 +204,8 @@ class CloudKubernetes(ZonedKubernetes):
             if volume not in self.claims or (not is_held and attachment.detached_at <= now):
                 del self.attachments[volume]
         super().tick(now)
+        terminated = (pod.uid for pod in self.pods.values() if pod.terminal)
+        self._terminated_at = {uid: self._terminated_at.get(uid, now) for uid in terminated}
         if self.autoscaler is not None:
             self.autoscaler.tick(self, now)
 
@@ -299,6 +316,7 @@ class CloudKubernetes(ZonedKubernetes):
 
     def outline(self):
         is_busy = self.seconds_until_a_disk_is_ready() or any(map(self._is_reading, self.scanners.values()))
+        is_busy = is_busy or any(pod.terminal and self._occupies_host(pod) for pod in self.pods.values())
         return [*super().outline(), (is_busy and self._now,)]
 
 

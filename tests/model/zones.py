@@ -75,8 +75,11 @@ class ZonedKubernetes(Kubernetes):
             if self._passes_filters(pod, terms, one.name)
         ]
         if feasible:
-            pod.machine = claim.machine = min(feasible, key=lambda machine: self._penalties(terms, machine))
+            pod.machine = claim.machine = max(self._best_hosts(pod, feasible), key=self._pods_in_zone)
             claim.affinity = ({labels.HOSTNAME: frozenset({pod.machine})},)
+
+    def _pods_in_zone(self, machine):
+        return self._count({"topologyKey": self.key}, machine, terminating=True)
 
     def _count(self, term, machine, *, terminating):
         """Count the pods that a term selects in the domain of a Kubernetes node."""
@@ -84,14 +87,14 @@ class ZonedKubernetes(Kubernetes):
         return sum(
             _matches(term.get("labelSelector", {}), pod.labels)
             for pod in self.pods.values()
-            if pod.machine and not pod.terminal and not pod.rejected and (terminating or not pod.deleting)
+            if pod.machine and self._occupies_host(pod) and (terminating or not pod.deleting)
             if key in self.labels[machine] and self.labels[pod.machine][key] == self.labels[machine][key]
         )
 
     def _passes_filters(self, pod, terms, machine):
         if not pod.fits(self.machines[machine]):
             return False
-        apart = terms["affinity"]["podAntiAffinity"].get(REQUIRED, ())
+        apart = self._anti_affinity(pod).get(REQUIRED, ())
         if any(self._count(term, machine, terminating=True) for term in apart):
             return False
         for term in terms["topologySpreadConstraints"]:
@@ -104,17 +107,48 @@ class ZonedKubernetes(Kubernetes):
                     return False
         return True
 
-    def _penalties(self, terms, machine):
-        fields = self.labels[machine] | {"metadata.name": machine}
-        zones = terms["affinity"].get("nodeAffinity", {}).get(PREFERRED, ())
-        soft = (one for one in terms["topologySpreadConstraints"] if one["whenUnsatisfiable"] == "ScheduleAnyway")
-        apart = terms["affinity"]["podAntiAffinity"].get(PREFERRED, ())
-        return (
-            -sum(one["weight"] * _matches(one["preference"], fields) for one in zones),
-            sum(self._count(one, machine, terminating=False) for one in soft),
-            sum(one["weight"] * self._count(one["podAffinityTerm"], machine, terminating=True) for one in apart),
-            -self._count({"topologyKey": self.key}, machine, terminating=True),
-        )
+    def _best_hosts(self, pod, feasible):
+        """Return the hosts with the highest score.
+
+        As in the real scheduler, the three kinds of preferences are scaled separately and then weigh the same. Any
+        matching pod can therefore cost a host as much as the node affinity gives it.
+        """
+        scores = Counter(dict.fromkeys(feasible, 0))
+        for rate in (self._rate_node_affinity, self._rate_spread, self._rate_anti_affinity):
+            scores.update(_scaled({host: rate(pod, host) for host in feasible}))
+        return [host for host in feasible if scores[host] == max(scores.values())]
+
+    def _rate_node_affinity(self, pod, host):
+        fields = self.labels[host] | {"metadata.name": host}
+        terms = self._terms[pod.uid]["affinity"].get("nodeAffinity", {}).get(PREFERRED, ())
+        return sum(one["weight"] * _matches(one["preference"], fields) for one in terms)
+
+    def _rate_spread(self, pod, host):
+        terms = self._terms[pod.uid]["topologySpreadConstraints"]
+        soft = (one for one in terms if one["whenUnsatisfiable"] == "ScheduleAnyway")
+        return -sum(self._count(one, host, terminating=False) for one in soft)
+
+    def _rate_anti_affinity(self, pod, host):
+        """The pod's terms count against the pods on the host, and their terms count against the pod."""
+        others = [other for other in self.pods.values() if other.machine == host and self._occupies_host(other)]
+        return -sum(self._repulsion(pod, other) + self._repulsion(other, pod) for other in others)
+
+    def _repulsion(self, owner, other):
+        terms = self._anti_affinity(owner).get(PREFERRED, ())
+        return sum(one["weight"] * _matches(one["podAffinityTerm"]["labelSelector"], other.labels) for one in terms)
+
+    def _anti_affinity(self, pod):
+        return self._terms[pod.uid]["affinity"].get("podAntiAffinity", {})
+
+    def _occupies_host(self, pod):
+        """Return whether the scheduler still counts a pod."""
+        return not pod.terminal and not pod.rejected
+
+
+def _scaled(ratings):
+    """Scale the ratings of the hosts so that the worst is 0 and the best is 100."""
+    worst, best = min(ratings.values()), max(ratings.values())
+    return {host: 100 * (rating - worst) // ((best - worst) or 1) for host, rating in ratings.items()}
 
 
 def _accepts_pods(machine):

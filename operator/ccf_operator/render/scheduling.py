@@ -28,22 +28,46 @@ def scheduling_terms(network: NetworkRef, pods: Pods, record: NodeRecord) -> dic
     """
     placement, is_candidate = record.placement or Placement(), record.command is Command.RECOVER
     may_block = not is_candidate and (record.attempt is None or record.placement is None)
-    is_exclusive = not is_candidate and pods.host_spread is Spread.REQUIRED
     staying = _nodes(network, placement.uncounted)
-    affinity = {"podAntiAffinity": _host_spread(_nodes(network), staying, is_exclusive=is_exclusive)}
-    if record.preferred_host is not None:  # The volume already fixes the zone.
-        host = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": [record.preferred_host]}]}
-        affinity["nodeAffinity"] = {_PREFERRED: [{"weight": 100, "preference": host}]}
-    elif placement.zones:
-        weighted = (100, placement.zones), (50, placement.fallback_zones)
-        affinity["nodeAffinity"] = {_PREFERRED: [_prefer(weight, zones) for weight, zones in weighted if zones]}
-    return {"affinity": affinity, "topologySpreadConstraints": _topology_spread(pods, staying, may_block=may_block)}
+    affinity = {
+        "podAntiAffinity": _anti_affinity(network, pods, record, staying),
+        "nodeAffinity": _node_affinity(record.preferred_host, placement),
+    }
+    return {
+        "affinity": {kind: terms for kind, terms in affinity.items() if terms},
+        "topologySpreadConstraints": _topology_spread(pods, staying, may_block=may_block),
+    }
+
+
+def _anti_affinity(network: NetworkRef, pods: Pods, record: NodeRecord, staying: dict[str, Any]) -> dict[str, Any]:
+    """Return the terms that keep a node away from the others, but never from the host that has its disk.
+
+    The scheduler scales the scores of pod affinity and node affinity separately. One matching pod therefore cancels the
+    preference for a host, whatever the weights are. It also counts a pod until its phase is final, and applies the
+    terms of that pod to the new one.
+    """
+    if record.command is Command.RECOVER and record.preferred_host is not None:
+        return {}
+    if record.command is not Command.RECOVER and pods.host_spread is Spread.REQUIRED:
+        return _exclusive_hosts(_nodes(network))
+    return _separate_hosts(_on_other_volumes(_nodes(network), record.volume), _on_other_volumes(staying, record.volume))
+
+
+def _node_affinity(preferred_host: str | None, placement: Placement) -> dict[str, Any]:
+    if preferred_host is not None:  # The volume already fixes the zone.
+        host = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": [preferred_host]}]}
+        return {_PREFERRED: [{"weight": 100, "preference": host}]}
+    if not placement.zones:
+        return {}
+    weighted = (100, placement.zones), (50, placement.fallback_zones)
+    return {_PREFERRED: [_prefer(weight, zones) for weight, zones in weighted if zones]}
 
 
 def follower_terms(network: NetworkRef, pods: Pods) -> dict[str, Any]:
     """Return the terms that spread a standby's followers like nodes, because their volumes stay where they start."""
     followers = {"matchLabels": {**labels.network_labels(network), labels.ARCHIVE_TASK: Task.FOLLOW.value}}
-    apart = _host_spread(followers, followers, is_exclusive=pods.host_spread is Spread.REQUIRED)
+    is_exclusive = pods.host_spread is Spread.REQUIRED
+    apart = _exclusive_hosts(followers) if is_exclusive else _separate_hosts(followers, followers)
     spread = _topology_spread(pods, followers, may_block=True)
     return {"affinity": {"podAntiAffinity": apart}, "topologySpreadConstraints": spread}
 
@@ -65,14 +89,23 @@ def _prefer(weight: int, zones: Sequence[str]) -> dict[str, Any]:
     return {"weight": weight, "preference": {"matchExpressions": [in_zones]}}
 
 
-def _host_spread(all_pods: dict[str, Any], staying_pods: dict[str, Any], *, is_exclusive: bool) -> dict[str, Any]:
-    """Return the pod anti-affinity. If hosts may be shared, that of a leaving node is second best after a free one."""
+def _exclusive_hosts(all_pods: dict[str, Any]) -> dict[str, Any]:
+    term = {"topologyKey": labels.HOSTNAME, "labelSelector": all_pods}
+    return {"requiredDuringSchedulingIgnoredDuringExecution": [term]}
+
+
+def _separate_hosts(all_pods: dict[str, Any], staying_pods: dict[str, Any]) -> dict[str, Any]:
+    """Return the terms for hosts that may be shared. That of a leaving node is second best after a free one."""
     everyone = {"topologyKey": labels.HOSTNAME, "labelSelector": all_pods}
-    if is_exclusive:
-        return {"requiredDuringSchedulingIgnoredDuringExecution": [everyone]}
     staying = {**everyone, "labelSelector": staying_pods}
     weighted = [(100, staying), *([(10, everyone)] if staying != everyone else [])]
     return {_PREFERRED: [{"weight": weight, "podAffinityTerm": term} for weight, term in weighted]}
+
+
+def _on_other_volumes(selector: dict[str, Any], volume: str) -> dict[str, Any]:
+    """Narrow a selector to the pods that use another volume. Those on one volume only succeed each other."""
+    other_volume = {"key": labels.VOLUME, "operator": "NotIn", "values": [volume]}
+    return {**selector, "matchExpressions": [*selector["matchExpressions"], other_volume]}
 
 
 def _nodes(network: NetworkRef, without: Sequence[str] = ()) -> dict[str, Any]:

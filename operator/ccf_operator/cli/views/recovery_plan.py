@@ -35,11 +35,11 @@ from ccf_operator.domain.nodes.signs_of_life import describe_signs_of_life, node
 from ccf_operator.domain.presentation.consequences import of_taint
 from ccf_operator.domain.presentation.recovery_summary import EVERY_LEDGER_READ
 from ccf_operator.domain.quorum.quorum_loss import deciding_minority
+from ccf_operator.domain.recovery.data_loss.coverage import has_read_every_ledger
 from ccf_operator.domain.recovery.data_loss.verdict import judge_data_loss
 from ccf_operator.domain.recovery.nodes_to_confirm import nodes_to_confirm
 from ccf_operator.domain.recovery.older_volumes import volumes_without_candidate
 from ccf_operator.domain.recovery.ranking import best_candidate, recovered_candidates
-from ccf_operator.domain.recovery.standing_approval import has_read_every_ledger
 from ccf_operator.model import names
 
 _ARCHIVE_REASONS = (

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from typing import assert_never
 
-from ccf_operator.api.attempt_status import ArchiveClaimState, Attempt, AttemptPhase
+from ccf_operator.api.attempt_status import Attempt, AttemptPhase
 from ccf_operator.api.decision import Action
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.service_status import Verdict
@@ -19,10 +19,11 @@ from ccf_operator.domain.adoption.older_disks import describe_loss_of_adoption
 from ccf_operator.domain.presentation.consequence import Consequence, Harmful, Harmless
 from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.quorum.quorum_loss import majority
+from ccf_operator.domain.recovery.data_loss.coverage import unread_archive
 from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.domain.recovery.stakes import Stakes
 from ccf_operator.domain.recovery.stalled_candidates import ExclusionRisk, judge_exclusion
-from ccf_operator.domain.recovery.standing_approval import unread_archive
+from ccf_operator.domain.recovery.standing_approval import accepted_losses, may_apply_at_deadline
 from ccf_operator.domain.sentences import join_sentences
 
 WAIT = "The operator checks again automatically, and you lose no data by waiting."
@@ -186,15 +187,7 @@ def _may_lose_at_deadline(stakes: Stakes) -> bool:
     if attempt is None or recovery.mode is RecoveryMode.MANUAL:
         return False
     awaits_volumes = attempt.phase is not AttemptPhase.AWAITING_APPROVAL
-    if awaits_volumes and recovery.trust_machine_disks:
-        return True
-    standing = recovery.standing_approval
-    is_left_to_administrator = attempt.pinned or attempt.excluded or stakes.status.adopted is not None
-    if standing is None or not _standing_terms(stakes) or is_left_to_administrator:
-        return False
-    has_failed_claim = attempt.claim is not None and attempt.claim.state is ArchiveClaimState.FAILED
-    awaits_archive = has_failed_claim and attempt.reason is Reason.APPROVAL_REQUIRED
-    return awaits_archive or (awaits_volumes and standing.out_of_service is not None)
+    return (awaits_volumes and recovery.trust_machine_disks) or may_apply_at_deadline(stakes.status, recovery)
 
 
 def _of_start(stakes: Stakes) -> Consequence:
@@ -332,33 +325,16 @@ def _describe_destroyed_ledgers(status: NetworkStatus, nodes: Collection[str]) -
 
 def _may_lose_unasked(stakes: Stakes) -> bool:
     recovery = stakes.recovery
-    return recovery.trust_machine_disks or bool(_standing_terms(stakes)) or stakes.status.promotion is not None
+    return recovery.trust_machine_disks or bool(accepted_losses(recovery)) or stakes.status.promotion is not None
 
 
 def _who_accepts_loss(stakes: Stakes) -> Iterator[str]:
     """Yield which loss this network accepts in advance, and that any other loss needs an approval."""
-    yield from _standing_terms(stakes)
+    yield from accepted_losses(stakes.recovery)
     yield from _trusted_disks(stakes)
     if stakes.status.promotion is not None:
         yield _ANNOUNCED
     yield "The operator asks you before any other loss." if _may_lose_unasked(stakes) else _ASKS_FIRST
-
-
-def _standing_terms(stakes: Stakes) -> list[str]:
-    standing = stakes.recovery.standing_approval
-    if standing is None or stakes.recovery.mode is not RecoveryMode.AUTOMATIC:
-        return []
-    terms = []
-    if standing.out_of_service is not None:
-        terms.append(
-            "After a taint, this network's standing approval recovers without that disk and without asking you, and "
-            f"can lose up to {standing.out_of_service.rpo} of transactions."
-        )
-    if standing.all_volumes_verified and terms:
-        terms.append("If every disk can be read, it accepts the loss of writes that reached no disk.")
-    elif standing.all_volumes_verified:
-        terms.append("This network's standing approval accepts only the loss of writes that reached no disk.")
-    return terms
 
 
 def _trusted_disks(stakes: Stakes) -> Iterator[str]:

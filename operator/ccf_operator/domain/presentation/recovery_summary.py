@@ -43,9 +43,9 @@ from ccf_operator.domain.presentation.stopped_nodes_advice import advise_on_retu
 from ccf_operator.domain.presentation.store_advice import repair_archive
 from ccf_operator.domain.quorum.quorum_loss import Deadlock
 from ccf_operator.domain.quorum.survivors import judge_deadlock
+from ccf_operator.domain.recovery.data_loss.coverage import has_read_every_ledger
 from ccf_operator.domain.recovery.fencing import STOPPING
 from ccf_operator.domain.recovery.stakes import stakes_of
-from ccf_operator.domain.recovery.standing_approval import has_read_every_ledger
 from ccf_operator.domain.recovery.two_services import is_old_service_discarded
 from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapshots
 from ccf_operator.domain.sentences import join_sentences

@@ -34,8 +34,9 @@ from ccf_operator.domain.recovery.data_loss.assessment import (
     may_commit_before_writing,
     why_writes_may_be_lost,
 )
+from ccf_operator.domain.recovery.data_loss.coverage import unread_archive
 from ccf_operator.domain.recovery.data_loss.findings import DiskDoubt, LaterServiceLost, LossAssessment
-from ccf_operator.domain.recovery.standing_approval import Covered, NotCovered, judge_standing_approval, unread_archive
+from ccf_operator.domain.recovery.standing_approval import Covered, NotCovered, judge_standing_approval
 from ccf_operator.domain.recovery.tokens import choice_token, earlier_choice_token
 from ccf_operator.domain.recovery.transitions import AttemptState
 from ccf_operator.domain.sentences import join_sentences

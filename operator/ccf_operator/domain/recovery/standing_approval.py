@@ -16,19 +16,27 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from datetime import timedelta
+from datetime import datetime, timedelta
 from math import ceil
 
-from ccf_operator.api.attempt_status import ArchiveClaimState, Attempt, Candidate, CandidateResult, StandingCase
-from ccf_operator.api.node_status import NodeRecord, TerminationEvidence
-from ccf_operator.api.spec import RecoveryMode, StandingApproval
+from ccf_operator.api.attempt_status import (
+    ArchiveClaimState,
+    Attempt,
+    AttemptPhase,
+    Candidate,
+    CandidateResult,
+    StandingCase,
+)
+from ccf_operator.api.node_status import TerminationEvidence
+from ccf_operator.api.reasons import Reason
+from ccf_operator.api.spec import Recovery, RecoveryMode, StandingApproval
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import may_be_running
 from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.recovery.data_loss.assessment import find_loss_below_mark, possible_voters
+from ccf_operator.domain.recovery.data_loss.coverage import old_nodes, unverified_candidates
 from ccf_operator.domain.recovery.data_loss.findings import BelowHighWaterMark, LossAssessment, TooFewLedgers
-from ccf_operator.domain.recovery.ranking import recovered_candidates, surpassed_candidates
 
 ARCHIVE_WAIT = timedelta(minutes=5)
 """How long a standing approval waits for an unreadable archive. Without a site, a bucket must not block a recovery."""
@@ -54,7 +62,7 @@ def judge_standing_approval(
 ) -> Covered | NotCovered:
     """Return whether `standing` approves the best candidate, given the possible data loss in `assessment`."""
     for objections in (
-        _administrator_decides(context),
+        _administrator_decides(context.status, context.spec.recovery),
         loss_beyond_terms(context, best, assessment),
         unproven_terminations(context),
         _awaited_archive(context),
@@ -71,25 +79,57 @@ def judge_standing_approval(
     )
 
 
-def unread_archive(attempt: Attempt) -> str | None:
-    """Return a warning if the attempt does not know where the network's archive ends."""
-    if attempt.claim is None or attempt.claim.state not in (ArchiveClaimState.FAILED, ArchiveClaimState.WAIVED):
-        return None
-    return "The archive could not be read. This recovery discards any later transactions in it."
+def accepted_losses(recovery: Recovery) -> list[str]:
+    """Describe what the standing approval can lose in a later recovery. The result is empty if it has no effect."""
+    standing = recovery.standing_approval
+    if standing is None or not _is_automatic(recovery):
+        return []
+    terms = []
+    if standing.out_of_service is not None:
+        terms.append(
+            "After a taint, this network's standing approval recovers without that disk and without asking you, and "
+            f"can lose up to {standing.out_of_service.rpo} of transactions."
+        )
+    if standing.all_volumes_verified and terms:
+        terms.append("If every disk can be read, it accepts the loss of writes that reached no disk.")
+    elif standing.all_volumes_verified:
+        terms.append("This network's standing approval accepts only the loss of writes that reached no disk.")
+    return terms
+
+
+def may_apply_at_deadline(status: NetworkStatus, recovery: Recovery) -> bool:
+    """Return whether the standing approval can continue the attempt without a volume or the archive that it awaits."""
+    attempt, standing = status.attempt, recovery.standing_approval
+    if attempt is None or standing is None or not accepted_losses(recovery):
+        return False
+    if any(_administrator_decides(status, recovery)):
+        return False
+    if attempt.phase is AttemptPhase.AWAITING_APPROVAL:
+        return attempt.reason is Reason.APPROVAL_REQUIRED and _archive_wait_ends_at(attempt) is not None
+    return standing.out_of_service is not None
+
+
+def _is_automatic(recovery: Recovery) -> bool:
+    return recovery.mode is RecoveryMode.AUTOMATIC
+
+
+def _archive_wait_ends_at(attempt: Attempt) -> datetime | None:
+    claim = attempt.claim
+    return claim.since + ARCHIVE_WAIT if claim is not None and claim.state is ArchiveClaimState.FAILED else None
 
 
 def _awaited_archive(context: ReadOnlyContext) -> Iterator[str]:
-    claim = context.attempt.claim
-    if claim is not None and claim.state is ArchiveClaimState.FAILED and context.now - claim.since < ARCHIVE_WAIT:
+    if (ends_at := _archive_wait_ends_at(context.attempt)) is not None and context.now < ends_at:
         yield f"It waits up to {ARCHIVE_WAIT.seconds // 60} minutes for the archive."
 
 
-def _administrator_decides(context: ReadOnlyContext) -> Iterator[str]:
+def _administrator_decides(status: NetworkStatus, recovery: Recovery) -> Iterator[str]:
     """Yield the reasons why this recovery is an administrator's to approve, whatever the ledgers show."""
-    attempt = context.attempt
-    if context.spec.recovery.mode is not RecoveryMode.AUTOMATIC:
-        yield f"The recovery mode is {context.spec.recovery.mode}."
-    if context.status.adopted is not None:
+    attempt = status.attempt
+    assert attempt is not None
+    if not _is_automatic(recovery):
+        yield f"The recovery mode is {recovery.mode}."
+    if status.adopted is not None:
         yield "The volumes were adopted or restored from a backup."
     if attempt.pinned is not None:
         yield f"Volume {attempt.pinned} is pinned."
@@ -109,7 +149,7 @@ def loss_beyond_terms(context: ReadOnlyContext, best: Candidate, assessment: Los
             yield f"Committed transaction {finding.mark} is known to be missing."
         elif not isinstance(finding, TooFewLedgers):
             yield "Data may be missing for another reason than too few complete ledgers."
-    for record in _old_nodes(context):
+    for record in old_nodes(context.status, context.attempt):
         if lacks_ledger(record):
             yield f"The writes of node {record.name} are known not to have reached its volume."
 
@@ -117,7 +157,7 @@ def loss_beyond_terms(context: ReadOnlyContext, best: Candidate, assessment: Los
 def unproven_terminations(context: ReadOnlyContext) -> Iterator[str]:
     """Yield the nodes that may still be committing transactions, or whose ledger is on none of the volumes."""
     attempt = context.attempt
-    for record in _old_nodes(context):
+    for record in old_nodes(context.status, context.attempt):
         if record.ended is not None and record.ended.evidence is TerminationEvidence.MACHINE_DELETED:
             yield f"The Kubernetes node of {record.name} was deleted, which does not prove that it is powered off."
     volumes = {candidate.volume for candidate in attempt.candidates}
@@ -127,29 +167,6 @@ def unproven_terminations(context: ReadOnlyContext) -> Iterator[str]:
             yield f"The operator knows no volume with the ledger of node {context.status.node_title(node)}."
         elif may_be_running(known):
             yield f"Node {known.name} may still be running. Its Kubernetes node has no out-of-service taint."
-
-
-def _old_nodes(context: ReadOnlyContext) -> list[NodeRecord]:
-    """Return the records of the lost service's nodes, including joiners that may have been trusted unobserved."""
-    nodes = (record for record in context.status.nodes if not context.status.is_removed(record))
-    return [record for record in nodes if record.attempt in (None, context.attempt.base_attempt)]
-
-
-def unverified_candidates(attempt: Attempt) -> list[Candidate]:
-    """Return the candidates whose volumes are not known to hold an intact ledger of the service."""
-    verified = (*recovered_candidates(attempt.candidates), *surpassed_candidates(attempt))
-    return [candidate for candidate in attempt.candidates if candidate not in verified]
-
-
-def has_read_every_ledger(status: NetworkStatus) -> bool:
-    """Return whether every possible voter's ledger was verified, so that no returning volume can add to the result."""
-    attempt = status.attempt
-    if attempt is None or status.adopted is not None:  # Adopted volumes are copies, and later ones may exist.
-        return False
-    volumes = {candidate.volume for candidate in attempt.candidates}
-    voters = possible_voters(attempt)
-    has_all_volumes = bool(voters) and all(attempt.node_volumes.get(node) in volumes for node in voters)
-    return has_all_volumes and not unverified_candidates(attempt) and unread_archive(attempt) is None
 
 
 def _judge_unread_volumes(
@@ -205,7 +222,9 @@ def loss_window(context: ReadOnlyContext) -> timedelta | None:
         return None  # No time is known up to which the best ledger holds every commit.
     if lost_at is None:
         return None
-    terminations = [record.ended.at for record in _old_nodes(context) if record.ended is not None]
+    terminations = [
+        record.ended.at for record in old_nodes(context.status, context.attempt) if record.ended is not None
+    ]
     start, end = mark.confirmed_at, max([lost_at, *terminations])
     if end < start:
         return None  # A clock was set back.

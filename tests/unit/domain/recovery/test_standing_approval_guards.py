@@ -7,6 +7,7 @@ from ccf_operator.api.node_status import StopReason, TerminationEvidence
 from ccf_operator.api.restore_status import Adopted
 from ccf_operator.api.service_status import HighWaterMark, QuorumStatus
 from ccf_operator.api.spec import StandingApproval
+from ccf_operator.domain.recovery.data_loss.coverage import has_read_every_ledger
 from ccf_operator.domain.recovery.data_loss.findings import (
     ConfigurationName,
     ConfigurationOrigin,
@@ -18,7 +19,6 @@ from ccf_operator.domain.recovery.standing_approval import (
     ARCHIVE_WAIT,
     Covered,
     NotCovered,
-    has_read_every_ledger,
     judge_standing_approval,
 )
 from support.domain.given import (

@@ -12,7 +12,7 @@ from itertools import takewhile
 
 from ccf_operator.api.attempt_status import Attempt, AttemptResult, AttemptSummary, DataLoss, LossCause, LossVerdict
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.domain.recovery.standing_approval import unread_archive
+from ccf_operator.domain.recovery.data_loss.coverage import unread_archive
 
 HISTORY = 10
 """The number of past attempts that the status keeps."""

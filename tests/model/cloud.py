@@ -13,7 +13,7 @@ from ccf_operator.api.node_status import Command
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.scrub_report import dump_report, parse_report
 from ccf_operator.domain.effects import ScrubVolume
-from ccf_operator.domain.observation import ContainerView, ReadProgress
+from ccf_operator.domain.observation import ContainerView, EventView, ReadProgress
 from ccf_operator.model import labels
 from ccf_operator.model.names import scrubber
 from model.ccf_model import Generation, Log, digest
@@ -25,6 +25,7 @@ from model.steps.scenarios import has_winner, names
 from model.zones import PREFERRED, ZonedHistory, ZonedKubernetes
 
 _KILLED_BY_REBOOT = 255
+_UNSYNCED = 2
 _REPLICATED = 3
 """How many of the newest committed entries a joiner gets from CCF, because they follow the last snapshot."""
 _PHASE_DELAY = timedelta(seconds=1)
@@ -37,6 +38,8 @@ class Attachment:
     ready_at: datetime
     detached_at: datetime | None = None
     """When the disk becomes free, unless a pod on the same host needs it before then."""
+    abandoned_at: datetime | None = None
+    """When the Node was deleted, if its kubelet still had the disk mounted."""
 
 
 @dataclass
@@ -58,6 +61,8 @@ class CloudKubernetes(ZonedKubernetes):
     """`init` requests one CPU for each node, so three fit on a host with four CPUs. Helper pods always fit."""
     detach_time = timedelta(seconds=10)
     attach_time = timedelta(seconds=15)
+    force_detach_time: timedelta | None = timedelta(minutes=7)
+    """How long a deleted Node keeps a mounted disk. None stands for `disable-force-detach-on-timeout`."""
     read_time = timedelta(0)
     """How long a helper pod reads its volume."""
     copy_time = timedelta(0)
@@ -199,18 +204,41 @@ class CloudKubernetes(ZonedKubernetes):
             if host is not None and host.forgets_pods:
                 del self.scanners[name]
         for volume, attachment in list(self.attachments.items()):
-            is_held = self._is_held(volume, self.machines[attachment.host])
+            is_held = self._is_held(volume, attachment)
             attachment.detached_at = None if is_held else attachment.detached_at or now + self.detach_time
             if volume not in self.claims or (not is_held and attachment.detached_at <= now):
-                del self.attachments[volume]
+                self.detach(volume)
         super().tick(now)
         terminated = (pod.uid for pod in self.pods.values() if pod.terminal)
         self._terminated_at = {uid: self._terminated_at.get(uid, now) for uid in terminated}
         if self.autoscaler is not None:
             self.autoscaler.tick(self, now)
 
-    def _is_held(self, volume, host):
-        """A disk stays while a process writes to it, and on an unreachable host until that is declared lost."""
+    def declare_host_lost(self, name, *, deleted, lingers):
+        super().declare_host_lost(name, deleted=deleted, lingers=lingers)
+        for attachment in self.attachments.values():
+            if deleted and attachment.host == name and attachment.detached_at is None:
+                attachment.abandoned_at = attachment.abandoned_at or self._now
+
+    def detach(self, volume):
+        """Take a disk from its host. A process that still uses the disk fails at its next write."""
+        attachment = self.attachments.pop(volume)
+        for pod in list(self._writers(volume)):
+            if pod.machine == attachment.host and attachment.abandoned_at is not None:
+                pod.process.terminate()
+                pod.process.disk.lose_cache(_UNSYNCED if self.loses_caches else 0)
+
+    def _is_held(self, volume, attachment):
+        """A disk stays while a process writes to it, and on an unreachable host until that has the taint.
+
+        Kubernetes takes it from a deleted Node after a timeout, even if the host still runs.
+        """
+        host = self.machines[attachment.host]
+        if host.exists:
+            attachment.abandoned_at = None
+        if attachment.abandoned_at is not None:
+            timeout = self.force_detach_time
+            return not host.forgets_pods or timeout is None or self._now - attachment.abandoned_at < timeout
         if any(pod.machine == host.name for pod in self._writers(volume)):
             return True
         if not host.works or not host.exists:
@@ -298,6 +326,16 @@ class CloudKubernetes(ZonedKubernetes):
             return replace(view, stage=ContainerView(running=True))
         return view if _has_started(pod) or self._is_mounted(pod) else replace(view, ip=None)
 
+    def attach_events(self):
+        """Return the Events of the pods that wait for a disk which another host has, by pod UID."""
+        message = "Multi-Attach error: Volume is already exclusively attached to one node"
+        return {
+            pod.uid: (EventView("FailedAttachVolume", message, pod.created_at, pod.created_at),)
+            for pod in self.pods.values()
+            if pod.machine is not None and (attachment := self.attachments.get(pod.volume))
+            if attachment.host != pod.machine
+        }
+
     def pod_views(self):
         views = super().pod_views()
         for name, scanner in self.scanners.items():
@@ -344,8 +382,8 @@ class CloudHistory(ZonedHistory, ScrubbedHistory):
         """How often each thing happened, which shows what a search has covered."""
 
     def observe(self, between=lambda: None):
-        progress = self.cluster.copy_progress()
-        return replace(super().observe(between), read=progress)
+        progress, events = self.cluster.copy_progress(), self.cluster.attach_events()
+        return replace(super().observe(between), read=progress, events=events)
 
     def _do(self, plan, observation, stop_after):
         self.vote_timer.check(self)

@@ -562,6 +562,13 @@ spec:
                           cannot reduce the loss are not read.
                         type: boolean
                         default: false
+                      deletedHostsCannotWrite:
+                        description: If true, you assert that a Node is deleted only after its VM is off, or that no synchronous
+                          write of the old host succeeds once its disk is attached elsewhere. `allVolumesVerified` then also
+                          applies after Nodes were deleted, if their ledgers were `Synchronous` and were read under another
+                          boot ID, and the service had more than one node. The operator cannot verify the assertion. If it
+                          is wrong, the ledger can fork.
+                        type: boolean
                       outOfService:
                         description: If set, the recovery continues without the volumes of Kubernetes nodes that have the
                           taint `node.kubernetes.io/out-of-service`, if the possible loss is within `rpo`. A deleted Node
@@ -4602,6 +4609,9 @@ spec:
                     sightings:
                       description: Internal.
                       type: integer
+                    mayShareBoot:
+                      description: Internal.
+                      type: boolean
                     released:
                       description: Internal.
                       type: boolean
@@ -6496,6 +6506,8 @@ spec:
                           - EarlierAttempt
                           - NotRecorded
                           - Other
+                        requiresLateWrite:
+                          type: boolean
                       required:
                       - verdict
                     discardedService:

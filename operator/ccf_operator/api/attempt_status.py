@@ -608,6 +608,11 @@ class DataLoss(StatusModel):
         "could not read the archive. EarlierAttempt: a failed attempt of the same recovery is the cause. NotRecorded: "
         "the status holds no proof.",
     )
+    requires_late_write: bool | None = Field(
+        default=None,
+        description="True if a tainted or deleted Node is the only doubt. A transaction was then lost only if that "
+        "host still wrote after its disk was read.",
+    )
 
 
 class AttemptSummary(StatusModel):

@@ -617,6 +617,11 @@ class NodeRecord(StatusModel):
         default=None,
         description="How many times the node has received aliveEvidence. It tells new evidence from earlier evidence.",
     )
+    may_share_boot: Internal[bool | None] = Field(
+        default=None,
+        description="True if, after the Kubernetes node was declared lost, a candidate that has since terminated "
+        "staged the volume under the same boot ID or an unknown one.",
+    )
     released: Internal[bool] = Field(
         default=False,
         description="Whether the node's termination is recorded and the finalizer of its pod has been removed.",

@@ -240,6 +240,13 @@ class StandingApproval(ApiModel):
         "the loss of writes that had not reached any disk when the nodes failed. Older volumes that cannot reduce the "
         "loss are not read.",
     )
+    deleted_hosts_cannot_write: bool | None = Field(
+        default=None,
+        description="If true, you assert that a Node is deleted only after its VM is off, or that no synchronous write "
+        "of the old host succeeds once its disk is attached elsewhere. `allVolumesVerified` then also applies after "
+        "Nodes were deleted, if their ledgers were `Synchronous` and were read under another boot ID, and the service "
+        "had more than one node. The operator cannot verify the assertion. If it is wrong, the ledger can fork.",
+    )
     out_of_service: OutOfServiceApproval | None = Field(
         default=None,
         description="If set, the recovery continues without the volumes of Kubernetes nodes that have the taint "

@@ -25,7 +25,55 @@ def _tail_spoils_the_files(*, committed: Any, last: Any, until: Any, **_services
     return Reuse(Match.PROVEN, committed.seqno if until is None or last <= until else 0)
 
 
+def _deleted_nodes(name: str) -> UnitTest:
+    return UnitTest("histories.cloud.test_deleted_nodes", name)
+
+
+_LATE_WRITES = "domain.recovery.data_loss.late_writes"
+
 MUTATIONS = (
+    Mutation(
+        8,
+        "deleted Nodes are approved while a volume is unread",
+        f"{_LATE_WRITES}.unread_volumes",
+        lambda _attempt: iter(()),
+        _deleted_nodes("test_deleted_node_is_not_approved_while_another_volume_is_unread"),
+    ),
+    Mutation(
+        8,
+        "the ledger of a deleted Node need not be synchronous",
+        f"{_LATE_WRITES}.is_synchronous",
+        return_true,
+        _deleted_nodes("test_deleted_node_with_a_periodic_ledger_is_not_approved"),
+    ),
+    Mutation(
+        8,
+        "a volume may be read under the boot ID of its deleted Node",
+        f"{_LATE_WRITES}.was_read_under_other_boot",
+        return_true,
+        _deleted_nodes("test_volume_that_is_read_under_the_same_boot_id_is_not_approved"),
+    ),
+    Mutation(
+        8,
+        "an unknown boot ID counts as another one",
+        "domain.nodes.readers.has_other_boot",
+        lambda reader, writer: reader.machine.boot_id != writer.machine.boot_id,
+        _deleted_nodes("test_deleted_node_without_a_known_boot_id_is_not_approved"),
+    ),
+    Mutation(
+        8,
+        "only the boot ID of the last candidate counts",
+        "domain.nodes.readers.updated_boot_doubt",
+        return_none,
+        _deleted_nodes("test_earlier_candidate_under_the_same_boot_id_counts_after_its_record_is_gone"),
+    ),
+    Mutation(
+        8,
+        "the deleted Node of a one-node service is approved",
+        f"{_LATE_WRITES}.has_single_node_configuration",
+        return_false,
+        _deleted_nodes("test_deleted_node_of_a_one_node_service_is_not_approved"),
+    ),
     Mutation(
         1,
         "every unlisted PVC counts as a restored surplus PVC",

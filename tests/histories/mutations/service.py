@@ -207,8 +207,8 @@ MUTATIONS = (
     Mutation(
         8,
         "a deleted Node suffices for a standing approval",
-        "domain.recovery.standing_approval.unproven_terminations",
-        lambda _context: iter(()),
+        "domain.recovery.standing_approval.deleted_hosts",
+        lambda _context, _standing: iter(()),
         _power_cut("deleted Nodes"),
     ),
     Mutation(

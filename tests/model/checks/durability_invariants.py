@@ -68,10 +68,20 @@ class StandingTerms:
         if lost and mark is not None and mark.service == attempt.base_service and min(lost) <= mark.tx_id.seqno:
             raise Violation(f"a standing approval loses seqno {min(lost)}, although the operator saw {mark.tx_id}")
         old = [it for it in history.ccf.processes.values() if it.node_id in attempt.configuration]
+        deleted = [it for it in old if self._has_only_a_deleted_node(history, it.pod)]
+        if deleted and not recovery.standing_approval.deleted_hosts_cannot_write:
+            raise Violation(f"a standing approval is applied although the Node of {deleted[0].pod} was deleted")
+        if deleted and (len(old) == 1 or not all(it.disk.is_synchronous for it in deleted)):
+            raise Violation("a standing approval is applied although a deleted host could commit without its disk")
         if running := {it.pod for it in old if it.alive} - self._ran_on_tainted:
             raise Violation(f"a standing approval is applied while {running} run on hosts without the taint")
         if not any(it.pod in self._ran_on_tainted for it in old):
             self._check_loss(history, attempt, set(lost.values()))
+
+    @staticmethod
+    def _has_only_a_deleted_node(history: History, node: str) -> bool:
+        record = history.status.node(node)
+        return record is not None and record.ended is not None and record.ended.evidence == "MachineDeleted"
 
     def _check_loss(self, history: History, attempt: Attempt, lost: set[Entry]) -> None:
         standing = history.spec.recovery.standing_approval

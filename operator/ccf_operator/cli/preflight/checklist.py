@@ -397,7 +397,7 @@ class Checklist:
         return confidential.judge_processors(join_policy)
 
     async def _recovery(self, spec: CCFNetworkSpec) -> list[Finding]:
-        findings = recovery.judge_mode(spec.recovery)
+        findings = recovery.judge_mode(spec.recovery) or recovery.judge_deleted_hosts(spec)
         if (wanted := spec.recovery.snapshot_before) is not None:
             classes = await self.cluster.items(f"volumesnapshotclasses.{labels.VOLUME_SNAPSHOT_GROUP}", "")
             findings.append(recovery.judge_snapshots(wanted, classes))

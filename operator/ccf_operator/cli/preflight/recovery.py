@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ccf_operator.api.spec import Recovery, RecoveryMode, SnapshotBefore, SnapshotPolicy
+from ccf_operator.api.durability import Durability
+from ccf_operator.api.spec import CCFNetworkSpec, Recovery, RecoveryMode, SnapshotBefore, SnapshotPolicy
 from ccf_operator.cli.cluster.kubectl import Object
 from ccf_operator.cli.preflight.findings import Finding, Refused, Result
 
@@ -22,6 +23,23 @@ def judge_mode(recovery: Recovery) -> list[Finding]:
         return []
     message = "Recovery is disabled. If the quorum is lost, the operator only reports the loss."
     return [Finding(MODE, Result.WARNING, message, "Set spec.recovery.mode to Automatic or Manual.")]
+
+
+def judge_deleted_hosts(spec: CCFNetworkSpec) -> list[Finding]:
+    """Return a warning if `deletedHostsCannotWrite` is set, but the rest of the spec keeps it from ever applying."""
+    standing = spec.recovery.standing_approval
+    if standing is None or not standing.deleted_hosts_cannot_write:
+        return []
+    requirements = {
+        "standingApproval.allVolumesVerified": standing.all_volumes_verified,
+        "Synchronous durability": spec.durability is Durability.SYNCHRONOUS and not spec.is_confidential,
+        "more than one node": spec.nodes > 1,
+    }
+    missing = [name for name, is_met in requirements.items() if not is_met]
+    if not missing:
+        return []
+    message = f"standingApproval.deletedHostsCannotWrite has no effect without {' and '.join(missing)}."
+    return [Finding(MODE, Result.WARNING, message, "Change those settings, or remove the field.")]
 
 
 def judge_snapshots(wanted: SnapshotBefore, classes: Sequence[Object] | Refused) -> Finding:

@@ -7,11 +7,12 @@ therefore still be in the page cache of its Kubernetes node.
 from __future__ import annotations
 
 from ccf_operator.api.durability import Durability, NodeDurability, SyncState
-from ccf_operator.api.node_status import Command, Ended, Machine, NodeRecord, TerminationEvidence
+from ccf_operator.api.node_status import Ended, Machine, NodeRecord, TerminationEvidence
 from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.contract.stage_report import Outcome, Report, parse_report
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.nodes.readers import readers_of
 from ccf_operator.domain.nodes.termination import MACHINE_EVIDENCE, has_run_on
 from ccf_operator.domain.observation import PodView, SyncReport
 
@@ -103,11 +104,7 @@ def with_disk_evidence(context: ReadOnlyContext, record: NodeRecord) -> Ended | 
     ended = record.ended
     if ended is None or ended.durable:
         return ended
-    readers = [
-        other
-        for other in context.status.nodes_on_volume(record.volume)
-        if other.generation > record.generation and other.command is Command.RECOVER
-    ]
+    readers = readers_of(context.status, record)
     hosts = {other.machine.name for other in readers if other.machine is not None}
     if is_synchronous(record) and _has_stopped_writing(context, record.machine, ended, hosts):
         return ended.model_copy(update={"durable": True})

@@ -36,7 +36,8 @@ from ccf_operator.domain.recovery.data_loss.assessment import (
 )
 from ccf_operator.domain.recovery.data_loss.coverage import unread_archive
 from ccf_operator.domain.recovery.data_loss.findings import DiskDoubt, LaterServiceLost, LossAssessment
-from ccf_operator.domain.recovery.standing_approval import Covered, NotCovered, judge_standing_approval
+from ccf_operator.domain.recovery.data_loss.verdict import describe_late_write
+from ccf_operator.domain.recovery.standing_approval import Covered, NotCovered, deleted_hosts, judge_standing_approval
 from ccf_operator.domain.recovery.tokens import choice_token, earlier_choice_token
 from ccf_operator.domain.recovery.transitions import AttemptState
 from ccf_operator.domain.sentences import join_sentences
@@ -44,6 +45,8 @@ from ccf_operator.domain.spec_digests import restore_digest
 
 STANDING_APPROVAL = "spec.recovery.standingApproval"
 """The name that a standing approval has in the status, in place of the name of a decision."""
+
+_UNATTENDED_PAGE = "docs/operate/unattended-recovery.md"
 
 
 def is_required_to_select(context: ReadOnlyContext, assessment: LossAssessment) -> bool:
@@ -151,6 +154,7 @@ def request_to_select(context: ReadOnlyContext, best: Candidate, assessment: Los
         f"The operator is ready to recover the ledger up to {best.tx_id} from volume {best.volume}.",
         *_restored_backups(context),
         *attempt.possible_loss,
+        describe_late_write(context.status),
         unread_archive(attempt),
         *_newer_volumes(context),
     ]
@@ -159,6 +163,7 @@ def request_to_select(context: ReadOnlyContext, best: Candidate, assessment: Los
         parts.append("If the network had a standby that has taken over, this recovery forks the ledger.")
     if isinstance(verdict := _judge_standing(context, best, assessment), NotCovered):
         parts += ["The standing approval does not apply.", verdict.why]
+        parts += _advice_on_deleted_hosts(context, best, assessment)
     elif assessment.loss_possible and not two_services:
         parts += _advice_for_next_time(context, best, assessment)
     if attempt.approval is not None:
@@ -211,6 +216,15 @@ def _advice_for_next_time(context: ReadOnlyContext, best: Candidate, assessment:
     verdict = judge_standing_approval(context, StandingApproval(all_volumes_verified=True), best, assessment)
     if isinstance(verdict, Covered):
         return [f"To approve such recoveries in advance, set {STANDING_APPROVAL}.allVolumesVerified to true."]
+    return _advice_on_deleted_hosts(context, best, assessment)
+
+
+def _advice_on_deleted_hosts(context: ReadOnlyContext, best: Candidate, assessment: LossAssessment) -> list[str]:
+    """Name the setting that would cover this recovery. It is an assertion, so the status cannot advise setting it."""
+    has_deleted_hosts = any(deleted_hosts(context, StandingApproval()))
+    asserted = StandingApproval(all_volumes_verified=True, deleted_hosts_cannot_write=True)
+    if has_deleted_hosts and isinstance(judge_standing_approval(context, asserted, best, assessment), Covered):
+        return [f"To approve such recoveries in advance, read about deletedHostsCannotWrite in {_UNATTENDED_PAGE}."]
     return []
 
 

@@ -4,6 +4,7 @@ A standing approval waives one finding: too few complete ledgers (`TooFewLedgers
 is known to be missing, and it requires real evidence that the old service has stopped. It has two cases:
 
 - `AllVolumesVerified`: every volume holds a verified ledger of the service, so waiting cannot find a better one.
+  After a Node was deleted, it also needs `deletedHostsCannotWrite` and the conditions in `data_loss/late_writes.py`.
 - `OutOfService`: the other volumes are on Kubernetes nodes with the out-of-service taint, and every transaction that
   may be missing was committed within a window that is no longer than the RPO.
 
@@ -34,9 +35,11 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import may_be_running
 from ccf_operator.domain.protection.write_check import lacks_ledger
-from ccf_operator.domain.recovery.data_loss.assessment import find_loss_below_mark, possible_voters
+from ccf_operator.domain.recovery.data_loss.assessment import find_loss_below_current_mark, possible_voters
 from ccf_operator.domain.recovery.data_loss.coverage import old_nodes, unverified_candidates
 from ccf_operator.domain.recovery.data_loss.findings import BelowHighWaterMark, LossAssessment, TooFewLedgers
+from ccf_operator.domain.recovery.data_loss.late_writes import unmet_conditions
+from ccf_operator.domain.recovery.data_loss.verdict import describe_late_write
 
 ARCHIVE_WAIT = timedelta(minutes=5)
 """How long a standing approval waits for an unreadable archive. Without a site, a bucket must not block a recovery."""
@@ -64,6 +67,7 @@ def judge_standing_approval(
     for objections in (
         _administrator_decides(context.status, context.spec.recovery),
         loss_beyond_terms(context, best, assessment),
+        deleted_hosts(context, standing),
         unproven_terminations(context),
         _awaited_archive(context),
     ):
@@ -73,10 +77,8 @@ def judge_standing_approval(
         return _judge_unread_volumes(context, standing, unverified)
     if not standing.all_volumes_verified:
         return NotCovered("Every volume was read and verified, but allVolumesVerified is not set.")
-    return Covered(
-        StandingCase.ALL_VOLUMES_VERIFIED,
-        "Every volume was read and verified. Only writes that had not reached any disk can be missing.",
-    )
+    loss = describe_late_write(context.status) or "Only writes that had not reached any disk can be missing."
+    return Covered(StandingCase.ALL_VOLUMES_VERIFIED, f"Every volume was read and verified. {loss}")
 
 
 def accepted_losses(recovery: Recovery) -> list[str]:
@@ -94,6 +96,8 @@ def accepted_losses(recovery: Recovery) -> list[str]:
         terms.append("If every disk can be read, it accepts the loss of writes that reached no disk.")
     elif standing.all_volumes_verified:
         terms.append("This network's standing approval accepts only the loss of writes that reached no disk.")
+    if standing.all_volumes_verified and standing.deleted_hosts_cannot_write:
+        terms.append("It also applies after a Node is deleted, so the ledger can fork if that host can still write.")
     return terms
 
 
@@ -139,12 +143,7 @@ def _administrator_decides(status: NetworkStatus, recovery: Recovery) -> Iterato
 
 def loss_beyond_terms(context: ReadOnlyContext, best: Candidate, assessment: LossAssessment) -> Iterator[str]:
     """Yield the data loss that is known, or that is possible for another reason than too few complete ledgers."""
-    findings, mark = list(assessment.findings), context.status.high_water_mark
-    if mark is not None and mark.service == context.attempt.base_service:
-        # A surviving node can report a later commit after the attempt has begun.
-        with_current_mark = context.attempt.model_copy(update={"base_high_water_mark": mark.tx_id})
-        findings += find_loss_below_mark(with_current_mark, best)
-    for finding in findings:
+    for finding in (*assessment.findings, *find_loss_below_current_mark(context.status, context.attempt, best)):
         if isinstance(finding, BelowHighWaterMark):
             yield f"Committed transaction {finding.mark} is known to be missing."
         elif not isinstance(finding, TooFewLedgers):
@@ -154,12 +153,24 @@ def loss_beyond_terms(context: ReadOnlyContext, best: Candidate, assessment: Los
             yield f"The writes of node {record.name} are known not to have reached its volume."
 
 
+def deleted_hosts(context: ReadOnlyContext, standing: StandingApproval) -> Iterator[str]:
+    """Yield why a node whose only evidence of termination is a deleted Node may still be committing transactions."""
+    deleted = [
+        record
+        for record in old_nodes(context.status, context.attempt)
+        if record.ended is not None and record.ended.evidence is TerminationEvidence.MACHINE_DELETED
+    ]
+    if not deleted:
+        return
+    if standing.deleted_hosts_cannot_write:
+        yield from unmet_conditions(context.status, context.attempt, deleted)
+    else:
+        yield f"The Kubernetes node of {deleted[0].name} was deleted, which does not prove that it is powered off."
+
+
 def unproven_terminations(context: ReadOnlyContext) -> Iterator[str]:
     """Yield the nodes that may still be committing transactions, or whose ledger is on none of the volumes."""
     attempt = context.attempt
-    for record in old_nodes(context.status, context.attempt):
-        if record.ended is not None and record.ended.evidence is TerminationEvidence.MACHINE_DELETED:
-            yield f"The Kubernetes node of {record.name} was deleted, which does not prove that it is powered off."
     volumes = {candidate.volume for candidate in attempt.candidates}
     for node in sorted(possible_voters(attempt)):
         known = context.status.by_node_id(node)
@@ -222,9 +233,8 @@ def loss_window(context: ReadOnlyContext) -> timedelta | None:
         return None  # No time is known up to which the best ledger holds every commit.
     if lost_at is None:
         return None
-    terminations = [
-        record.ended.at for record in old_nodes(context.status, context.attempt) if record.ended is not None
-    ]
+    nodes = old_nodes(context.status, context.attempt)
+    terminations = [record.ended.at for record in nodes if record.ended is not None]
     start, end = mark.confirmed_at, max([lost_at, *terminations])
     if end < start:
         return None  # A clock was set back.

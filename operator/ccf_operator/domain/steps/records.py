@@ -13,6 +13,7 @@ from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.backfill import backfill_events, updated_backfill
 from ccf_operator.domain.nodes.durability import updated_durability, with_disk_evidence
 from ccf_operator.domain.nodes.image_probe import image_events, probed_images, updated_images
+from ccf_operator.domain.nodes.readers import updated_boot_doubt
 from ccf_operator.domain.nodes.records import unreached_ids
 from ccf_operator.domain.nodes.signs_of_life import annotated_sightings
 from ccf_operator.domain.obstacles.answer_tracking import updated_unexpected_answers
@@ -86,6 +87,8 @@ def update_records(draft: Draft) -> None:
         record.ended = with_disk_evidence(draft, record)
         if record.joined_at and record.ended and (used := status.volume(record.volume)):
             used.left_at = record.ended.at
+    for record in status.nodes:
+        record.may_share_boot = updated_boot_doubt(status, record)
     # This precedes the decisions, because a report counts even if its candidate is excluded or its attempt aborted.
     for record in live:
         node_records.record_active_writers(draft, record)

@@ -3,7 +3,7 @@ import pytest
 from ccf_operator.api.durability import NodeDurability, SyncState
 from ccf_operator.api.node_status import Command, TerminationEvidence
 from ccf_operator.api.spec import Recovery
-from ccf_operator.cli.preflight.recovery import judge_mode
+from ccf_operator.cli.preflight.recovery import judge_deleted_hosts, judge_mode
 from ccf_operator.cli.preflight.storage import judge_durability
 from ccf_operator.contract.stage_report import Outcome, Report, SyncCheck, termination_message
 from ccf_operator.domain.adoption.volume_annotations import annotation_of
@@ -193,6 +193,22 @@ def test_the_age_of_the_last_sync_is_exported():
 def test_the_check_warns_if_nothing_would_sync_the_ledger(mode, sidecar, result):
     admitted = {"spec": {"initContainers": [{"name": "stage"}, sidecar]}}
     assert judge_durability(given.spec(storage={"durability": mode}), given.status(), admitted).result == result
+
+
+@pytest.mark.parametrize(
+    ("changes", "missing"),
+    [
+        ({}, None),
+        ({"nodes": 1}, "more than one node"),
+        ({"storage": {"durability": "Periodic"}}, "Synchronous durability"),
+        ({"recovery": {"standingApproval": {"deletedHostsCannotWrite": True}}}, "allVolumesVerified"),
+    ],
+)
+def test_check_warns_if_the_assertion_about_deleted_hosts_can_never_apply(changes, missing):
+    standing = {"allVolumesVerified": True, "deletedHostsCannotWrite": True}
+    settings = {"nodes": 3, "storage": {"durability": "Synchronous"}, "recovery": {"standingApproval": standing}}
+    findings = judge_deleted_hosts(given.spec(**settings | changes))
+    assert [missing in finding.message for finding in findings] == ([True] if missing else [])
 
 
 def test_the_check_warns_about_settings_that_cannot_have_their_effect():

@@ -375,6 +375,15 @@ def find_loss_below_mark(attempt: Attempt, best: Candidate) -> Iterator[BelowHig
         yield BelowHighWaterMark(mark, ledger_end(best))
 
 
+def find_loss_below_current_mark(
+    status: NetworkStatus, attempt: Attempt, best: Candidate
+) -> Iterator[BelowHighWaterMark]:
+    """Yield a finding if the best ledger lacks a commit that a surviving node reported after the attempt began."""
+    mark = status.high_water_mark
+    if mark is not None and mark.service == attempt.base_service and _lacks(best, mark.tx_id):
+        yield BelowHighWaterMark(mark.tx_id, ledger_end(best))
+
+
 def find_loss_below_archive(attempt: Attempt) -> Iterator[BelowArchive]:
     """Yield a finding if no chosen ledger reaches the end of the archive."""
     archived, best = attempt.claim.tx_id if attempt.claim is not None else None, best_candidate(attempt)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from ccf_operator.api.attempt_status import LossCause, LossVerdict
+from ccf_operator.api.attempt_status import DataLoss, LossCause, LossVerdict
 from ccf_operator.domain.recovery.data_loss.findings import (
     AttemptNotRead,
     BelowArchive,
@@ -56,6 +56,9 @@ _CAUSES: Mapping[LossCause, str] = {
     LossCause.NOT_RECORDED: "The status holds no proof, for example because an earlier operator release wrote it.",
 }
 
+ONLY_AFTER_LATE_WRITE = "A loss requires that a host still wrote after its disk was read."
+"""The sentence for a recovery whose only doubt is a tainted or deleted Node."""
+
 
 def describe_verdict(verdict: LossVerdict, recovery: str = "this recovery") -> str:
     """Return a clause, without a final period, that says whether `recovery` lost committed transactions."""
@@ -68,9 +71,14 @@ def describe_verdict(verdict: LossVerdict, recovery: str = "this recovery") -> s
             return f"Some committed transactions may have been lost in {recovery}"
 
 
-def describe_cause(cause: LossCause | None) -> str | None:
+def describe_cause(loss: DataLoss) -> str | None:
     """Return why a loss is not ruled out, or None if there is no cause that this release knows."""
-    return _CAUSES.get(cause) if cause is not None else None
+    return describe_condition(loss) or (_CAUSES.get(loss.cause) if loss.cause is not None else None)
+
+
+def describe_condition(loss: DataLoss) -> str | None:
+    """Return what a loss would require, or None if that is not known."""
+    return ONLY_AFTER_LATE_WRITE if loss.requires_late_write else None
 
 
 def describe_assessment(assessment: LossAssessment) -> list[str]:

@@ -6,13 +6,15 @@ Loss is ruled out only by proof. Whatever is unknown, such as the record of an e
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence, Set
 from datetime import datetime, timedelta
 from itertools import takewhile
 
 from ccf_operator.api.attempt_status import Attempt, AttemptResult, AttemptSummary, DataLoss, LossCause, LossVerdict
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.recovery.data_loss.coverage import unread_archive
+from ccf_operator.domain.recovery.data_loss.late_writes import loss_requires_late_write
+from ccf_operator.domain.recovery.data_loss.sentences import describe_condition
 
 HISTORY = 10
 """The number of past attempts that the status keeps."""
@@ -31,13 +33,25 @@ def judge_data_loss(status: NetworkStatus, attempt: Attempt, *, trusts_disks: bo
         return DataLoss(verdict=LossVerdict.CERTAIN, cause=LossCause.COMMIT_MISSING)
     if LossVerdict.CERTAIN in inherited:
         return DataLoss(verdict=LossVerdict.CERTAIN, cause=LossCause.EARLIER_ATTEMPT)
-    if (cause := next(_gaps_in_proof(status, attempt, trusts_disks), None)) is not None:
-        return DataLoss(verdict=LossVerdict.POSSIBLE, cause=cause)
+    earlier = _doubt_from_failed_attempts(failed, inherited)
+    if (cause := next(_gaps_in_proof(status, attempt, trusts_disks), earlier)) is None:
+        return DataLoss(verdict=LossVerdict.RULED_OUT)
+    is_only_doubt = cause is LossCause.NOT_PROVEN and earlier is None and loss_requires_late_write(status, attempt)
+    return DataLoss(verdict=LossVerdict.POSSIBLE, cause=cause, requires_late_write=is_only_doubt or None)
+
+
+def describe_late_write(status: NetworkStatus) -> str | None:
+    """Return what a loss in the attempt in progress would require, if a tainted or deleted Node is the only doubt."""
+    assert status.attempt is not None
+    return describe_condition(judge_data_loss(status, status.attempt, trusts_disks=False))
+
+
+def _doubt_from_failed_attempts(failed: Sequence[AttemptSummary], inherited: Set[LossVerdict]) -> LossCause | None:
     if inherited - {LossVerdict.RULED_OUT} or any(map(_may_have_discarded_service, failed)):
-        return DataLoss(verdict=LossVerdict.POSSIBLE, cause=LossCause.EARLIER_ATTEMPT)
+        return LossCause.EARLIER_ATTEMPT
     if len(failed) >= HISTORY:  # The first attempts of this recovery may have left the history.
-        return _NOT_RECORDED
-    return DataLoss(verdict=LossVerdict.RULED_OUT)
+        return LossCause.NOT_RECORDED
+    return None
 
 
 def _has_seen_later_commit(status: NetworkStatus, attempt: Attempt) -> bool:

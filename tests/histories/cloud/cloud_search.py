@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import argparse
 import gc
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import timedelta
 from functools import partial
 from itertools import groupby
@@ -24,6 +24,7 @@ from histories.cloud.cloud_events import (
     outlast_start_deadlines,
     repair,
 )
+from histories.cloud.deleted_nodes import ASSERTED, approve_in_advance, delete_majority, write_until_the_choice
 from histories.seeded_search import search_seeds, shrink
 from histories.service.events import EVENT_HANDLERS, HARMLESS, Event
 from histories.service.power_events import DISASTERS
@@ -39,13 +40,14 @@ from model.cloud import (
 from model.kubernetes_model import Violation
 from model.steps.admission import is_ready, reopen_through_members_address, run_until
 from model.steps.running_service import run_for
-from model.steps.scenarios import assert_healthy_without_loss, reconcile_until
+from model.steps.scenarios import assert_healthy_without_loss, has_winner, reconcile_until
 
 _PROGRESS = ("pass", "passes", "wait for disks", "write", "accept", "shares")
 _MAINTENANCE = ("replace host", "reclaim host", "day", "delete surplus", "kill", "new image", "capacity")
 _AGEING = ("replace host", "replace nodes", "read-only spare", "unreported exit")
 _HOST_FAILURES = ("zone failure", "reclaim host", "stranded disk")
 _QUORUM_LOSSES = ("crash", "reboot", "late primary")
+_DELETION = "delete the Nodes of a majority"
 
 
 def _random_events(random, count, *groups):
@@ -92,6 +94,7 @@ class Setup:
     long_ledgers: bool = False
     trusts_disks: bool = False
     retention: str = "KeepAll"
+    approves_deleted_nodes: bool = False
 
 
 def old_network(setup):
@@ -102,6 +105,8 @@ def old_network(setup):
         history = production_network(setup.zones, model, trusts_disks=setup.trusts_disks)
     changes = {"storage": history.spec.storage.model_copy(update={"retention": Retention(setup.retention)})}
     history.spec = history.spec.model_copy(update=changes)
+    if setup.approves_deleted_nodes:
+        approve_in_advance(history, ASSERTED)
     history.counts.clear()
     return history
 
@@ -235,6 +240,32 @@ def _with_unschedulable_spec(random):
     return [*_scatter(random, fault, events), *_random_events(random, 1, ("crash", "reboot"))]
 
 
+def survives_deleted_nodes(history, sequence):
+    """The Nodes of a majority are deleted, with or without their VMs, and clients keep writing.
+
+    Without later faults, only the members act. With them, an administrator can be needed, but no commit is lost.
+    """
+    deletion = next((event for event in sequence if event.kind == _DELETION), Event(_DELETION))
+    position = sequence.index(deletion) if deletion in sequence else len(sequence)
+    for event in sequence[:position]:
+        apply_cloud_events(history, [event])
+        repair(history)
+    delete_majority(history, deletion.pick, deletion.how)
+    later_faults = sequence[position + 1 :]
+    for event in later_faults:
+        run_for(history, 15 * event.pick, pause=60)
+        history.write()
+        apply_cloud_events(history, [event])
+    write_until_the_choice(history)
+    committed = dict(history.committed)
+    if not later_faults and history.cluster.pods_per_host > 1:
+        assert has_winner(history), history.status.message
+    approval = history.status.attempt.approval if history.status.attempt is not None else None
+    history.counts["deleted Nodes approved in advance"] += approval is not None and approval.standing is not None
+    recovers_when_repaired(history, [])
+    assert committed.items() <= history.committed.items()
+
+
 KINDS = {
     recovers_unattended: lambda random: [
         *_random_events(random, random.randrange(5), _MAINTENANCE, _AGEING),
@@ -255,6 +286,11 @@ KINDS = {
         *_random_events(random, 1, ("crash", "reboot")),
     ],
     outlives_unschedulable_spec: _with_unschedulable_spec,
+    survives_deleted_nodes: lambda random: [
+        *_random_events(random, random.randrange(3), _MAINTENANCE, _AGEING),
+        *_random_events(random, 1, [_DELETION]),
+        *_random_events(random, random.choice((0, 0, 1, 2, 4)), CLOUD, HARMLESS),
+    ],
 }
 
 
@@ -280,6 +316,9 @@ def script_of(check, seed, *, with_extra_faults=True):
         events = _scatter(random, _random_events(random, random.randrange(4), ["admission"]), events)
         if random.random() < 0.4:
             events = _scatter(random, _random_events(random, 1, ["unschedulable spec"]), events)
+        setup = replace(setup, approves_deleted_nodes=random.random() < 0.5)
+    if check is survives_deleted_nodes:
+        setup = replace(setup, trusts_disks=False, approves_deleted_nodes=True)
     return Script(setup, events)
 
 

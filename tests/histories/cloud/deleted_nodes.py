@@ -38,6 +38,14 @@ def delete_nodes_of_running_hosts(history, hosts):
         history.cluster.add_host(history.cluster.zone(host))
 
 
+def delete_majority(history, pick, how):
+    """Each host of a majority either dies or keeps running. In some variants, so does the remaining host."""
+    hosts = history.trusted_machines() if how == 7 else majority_hosts(history)
+    for number, host in enumerate(hosts):
+        fault = delete_vms if pick >> number & 1 else delete_nodes_of_running_hosts
+        fault(history, [host])
+
+
 def has_chosen_or_asks(history):
     return has_winner(history) or history.status.reason == Reason.APPROVAL_REQUIRED
 

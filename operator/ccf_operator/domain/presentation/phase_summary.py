@@ -37,6 +37,7 @@ from ccf_operator.domain.presentation import (
 from ccf_operator.domain.presentation.crash_summary import add_crashes
 from ccf_operator.domain.presentation.deadline_advice import add_deadlines
 from ccf_operator.domain.presentation.fallbacks import describe_fallbacks
+from ccf_operator.domain.presentation.held_disk_advice import add_held_disks
 from ccf_operator.domain.presentation.kept_volumes_summary import describe_kept_volumes
 from ccf_operator.domain.presentation.label_advice import add_refused_labels
 from ccf_operator.domain.presentation.long_waits import add_long_wait
@@ -58,6 +59,7 @@ from ccf_operator.domain.presentation.write_check_summary import (
     survivors_kept,
 )
 from ccf_operator.domain.recovery.fencing import STOPPING
+from ccf_operator.domain.volumes.held_disks import held_disks
 from ccf_operator.model import names
 
 DELETING = "The operator is terminating the nodes. The volumes are kept."
@@ -82,13 +84,16 @@ def with_obstacles(state: PhaseState, message: Message) -> Message:
             message = message.with_details(shorten(one.message), "Members who use this Service may fail to connect.")
             message = message.preceded_by(step_for(one, context.namespace))
     message = add_refused_labels(context, message)
-    problem = add_obstacles(message.problem, context.status.obstacles)
     if state.reason is Reason.DELETED:
-        return replace(message, problem=problem)
+        return replace(message, problem=add_obstacles(message.problem, context.status.obstacles))
+    held = held_disks(context)
+    obstacles = [one for one in context.status.obstacles if all(one != disk.obstacle for disk in held)]
+    problem = add_obstacles(message.problem, obstacles)
     message = _advise_on_answers(context, message) or message
-    message = message.with_advice(advise_on_obstacles(context.status.obstacles, context.namespace))
+    message = message.with_advice(advise_on_obstacles(obstacles, context.namespace))
+    message = add_held_disks(context, held, replace(message, problem=problem))
     # These come last, because their steps would otherwise hide the advice for an obstacle.
-    message = add_long_wait(state, replace(message, problem=problem))
+    message = add_long_wait(state, message)
     message = active_site_summary.add_missing_archive(context, message)
     message = message.with_details(active_site_summary.describe_lost_bucket(context), describe_kept_volumes(context))
     message = add_stall(state.facts, message)

@@ -22,6 +22,7 @@ from ccf_operator.domain.recovery.ranking import best_candidate, recovered_candi
 from ccf_operator.domain.recovery.results import Deadlines, last_progress_of_ccf, next_deadline
 from ccf_operator.domain.recovery.stakes import Stakes
 from ccf_operator.domain.recovery.waiting import awaited_candidates
+from ccf_operator.domain.volumes.held_disks import held_disks
 
 LONG_WAIT = timedelta(minutes=2)
 """How long a recovery may wait before the status names a next step. An attempt is reconciled every few seconds."""
@@ -49,8 +50,13 @@ class ExclusionRisk(Enum):
 
 
 def stalled_candidates(context: ReadOnlyContext) -> list[Stall]:
-    """Return the candidates that the attempt waits for, and that have shown no progress for `LONG_WAIT`."""
-    return [wait for wait in _waits(context) if context.now - wait.since >= LONG_WAIT]
+    """Return the candidates that the attempt waits for, and that have shown no progress for `LONG_WAIT`.
+
+    A candidate has not stalled while Kubernetes is still expected to release its disk.
+    """
+    expected = {disk.waiting.volume for disk in held_disks(context) if not disk.is_overdue(context.now)}
+    waits = (wait for wait in _waits(context) if wait.candidate.volume not in expected)
+    return [wait for wait in waits if context.now - wait.since >= LONG_WAIT]
 
 
 def _waits(context: ReadOnlyContext) -> Iterator[Stall]:

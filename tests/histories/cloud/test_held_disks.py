@@ -1,0 +1,85 @@
+"""What the status says while Kubernetes keeps the disks of deleted Nodes attached."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+import pytest
+
+from ccf_operator.api.reasons import Reason
+from ccf_operator.api.required_action import ActionKind
+from ccf_operator.domain.presentation.consequences import WAIT
+from histories.cloud.deleted_nodes import delete_vms, majority_hosts
+from histories.cloud.volume_steps import run_for
+from model.cloud import production_network
+
+FORCE_DETACH_OPTION = "disable-force-detach-on-timeout"
+HELD = "attached to the deleted Nodes m0, m1"
+
+
+def after_deletion(*, trusts_disks=False, **cluster):
+    history = production_network("abcabc", trusts_disks=trusts_disks)
+    vars(history.cluster).update(cluster)
+    delete_vms(history, majority_hosts(history))
+    history.statuses.clear()
+    run_for(history, 60, 10)
+    return history
+
+
+def all_advice(history):
+    return "\n".join(status.next_step for status in history.statuses)
+
+
+def test_status_says_when_kubernetes_releases_the_disks(wording):
+    history = after_deletion()
+    assert history.status.required_action is None
+    assert WAIT in history.status.next_step
+    assert f"{history.status.message}\n{history.status.next_step}" == wording
+
+
+@pytest.mark.parametrize(
+    "cluster",
+    [{}, {"attach_events": dict}, {"full": {"m3", "m4", "m6", "m7"}}],
+    ids=["with Events", "without Events", "no host has room"],
+)
+def test_no_taint_or_exclusion_is_offered_before_that_time(cluster):
+    history = after_deletion(**cluster)
+    run_for(history, 330, 30)
+    assert HELD in history.status.message
+    for words in ("out-of-service", "exclude", FORCE_DETACH_OPTION):
+        assert words not in all_advice(history)
+
+
+def test_status_names_the_option_once_the_release_is_overdue():
+    history = after_deletion(force_detach_time=None)
+    run_for(history, 450, 30)
+    assert history.status.required_action.kind is ActionKind.REMOVE_OBSTACLE
+    assert history.status.next_step.index(FORCE_DETACH_OPTION) < history.status.next_step.index("recovery exclude")
+    run_for(history, 300, 30)
+    assert history.status.reason == Reason.APPROVAL_REQUIRED
+    assert FORCE_DETACH_OPTION in history.status.next_step
+    assert "out-of-service" not in all_advice(history)
+
+
+def test_pod_without_a_host_is_not_blamed_on_the_disk_after_that_time():
+    history = after_deletion(full={"m3", "m4", "m6", "m7"})
+    run_for(history, 450, 30)
+    assert HELD not in history.status.message
+    assert "recovery exclude" in history.status.next_step
+
+
+def test_waiting_is_not_called_harmless_if_a_deadline_can_accept_a_loss():
+    history = after_deletion(trusts_disks=True)
+    assert HELD in history.status.message
+    assert WAIT not in history.status.next_step
+
+
+def test_disk_of_a_host_whose_node_exists_is_not_called_held():
+    history = production_network("abcabc")
+    history.cluster.detach_time = timedelta(minutes=5)
+    for host in majority_hosts(history):
+        history.cluster.power_off(host)
+        history.cluster.declare_host_lost(host, deleted=False, lingers=False)
+    run_for(history, 90, 10)
+    assert "Multi-Attach" in history.status.message
+    assert "deleted Node" not in history.status.message

@@ -14,6 +14,7 @@ from ccf_operator.api.compatibility import to_stored
 from ccf_operator.api.decision import Action
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.cli.cluster.network import Network, Pod
+from model.history import History
 from model.world import UID, World
 from support.cli.kubectl_stub import Stub
 from support.cli.pod_objects import pod_object
@@ -57,6 +58,18 @@ def observe(world: World, *foreign: str) -> ObservedNetwork:
     spec = {"recovery": {"mode": world.spec.recovery.mode.value}}
     network = Network("bank", "default", UID, spec, world.status, pods)
     return ObservedNetwork(network, dict(observation.answers), world.now + timedelta(minutes=1))
+
+
+def observe_history(history: History) -> ObservedNetwork:
+    """Observe a history now, with its whole spec."""
+    observation = history.observe()
+    pods = {
+        name: Pod(name, pod.uid, "10.0.0.1", pod.machine, name in observation.answers)
+        for name, pod in history.cluster.pods.items()
+    }
+    spec = history.spec.model_dump(mode="json", by_alias=True, exclude_defaults=True)
+    network = Network("bank", "default", history.cluster.network_uid, spec, history.status, pods)
+    return ObservedNetwork(network, dict(observation.answers), history.now)
 
 
 def creating() -> World:

@@ -9,7 +9,7 @@ from support.releases.release_surface import crd_fields
 from support.releases.released import read
 
 NOTES = ROOT / "docs" / "reference" / "upgrade-notes.md"
-RELEASES = {"0.6.0": "349473bb", "0.5.0": "5a2af9da", "0.4.0": "d41ba519", "0.3.0": "d4580347"}
+RELEASES = {"0.7.0": "db79448a", "0.6.0": "349473bb", "0.5.0": "5a2af9da", "0.4.0": "d41ba519", "0.3.0": "d4580347"}
 
 
 def notes_down_to(version):

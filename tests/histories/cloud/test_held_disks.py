@@ -9,7 +9,7 @@ import pytest
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.domain.presentation.consequences import WAIT
-from histories.cloud.deleted_nodes import delete_vms, majority_hosts
+from histories.cloud.deleted_nodes import ASSERTED, approve_in_advance, delete_vms, majority_hosts
 from histories.cloud.volume_steps import run_for
 from model.cloud import production_network
 
@@ -72,6 +72,30 @@ def test_waiting_is_not_called_harmless_if_a_deadline_can_accept_a_loss():
     history = after_deletion(trusts_disks=True)
     assert HELD in history.status.message
     assert WAIT not in history.status.next_step
+
+
+def test_waiting_is_harmless_although_out_of_service_is_set():
+    """That approval never applies after a deletion, and the mode Manual would disable the one that does."""
+    history = production_network("abcabc")
+    approve_in_advance(history, ASSERTED | {"outOfService": {"rpo": "30m"}})
+    delete_vms(history, majority_hosts(history))
+    run_for(history, 60, 10)
+    assert WAIT in history.status.next_step
+
+
+@pytest.mark.parametrize("has_started", [True, False], ids=["CCF runs", "stage runs"])
+def test_wait_begins_again_if_the_node_of_a_candidate_is_deleted_too(has_started):
+    history = after_deletion()
+    cluster, volume = history.cluster, history.status.attempt.candidates[0].volume
+    if not has_started:
+        cluster.candidate_delays[volume] = timedelta(hours=1)
+    run_for(history, 420, 30)
+    host = cluster.attachments[volume].host
+    history.statuses.clear()
+    delete_vms(history, [host])
+    run_for(history, 300, 20)
+    assert f"attached to the deleted Node {host}," in history.status.message
+    assert "exclude" not in all_advice(history)
 
 
 def test_disk_of_a_host_whose_node_exists_is_not_called_held():

@@ -381,11 +381,15 @@ def needed_records(context: ReadOnlyContext, *, led: bool) -> list[NodeRecord]:
 def _names_needed(status: NetworkStatus) -> set[str | None]:
     """Return the names of the nodes whose records must be kept because a later decision reads them.
 
-    These are the candidates of the current attempt. Until the service identity is known, they also include the latest
-    first node, because the way it terminated decides whether the operator starts another.
+    These are the candidates of the current attempt, and its nodes that were lost with their hosts, because Kubernetes
+    may still have their disks attached. Until the service identity is known, they also include the latest first node,
+    because the way it terminated decides whether the operator starts another.
     """
     attempt = status.attempt
     needed: set[str | None] = {candidate.node for candidate in attempt.candidates} if attempt is not None else set()
+    if attempt is not None:
+        own = (record for record in status.nodes if record.attempt == attempt.number)
+        needed |= {it.name for it in own if it.ended is not None and it.ended.evidence in MACHINE_EVIDENCE}
     if status.service.public_key is None:
         needed |= {record.name for record in [r for r in status.nodes if r.command is Command.START][-1:]}
     return needed

@@ -28,7 +28,7 @@ from ccf_operator.api.attempt_status import (
     CandidateResult,
     StandingCase,
 )
-from ccf_operator.api.node_status import TerminationEvidence
+from ccf_operator.api.node_status import NodeRecord, TerminationEvidence
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.spec import Recovery, RecoveryMode, StandingApproval
 from ccf_operator.api.status import NetworkStatus
@@ -110,7 +110,7 @@ def may_apply_at_deadline(status: NetworkStatus, recovery: Recovery) -> bool:
         return False
     if attempt.phase is AttemptPhase.AWAITING_APPROVAL:
         return attempt.reason is Reason.APPROVAL_REQUIRED and _archive_wait_ends_at(attempt) is not None
-    return standing.out_of_service is not None
+    return standing.out_of_service is not None and not _nodes_on_deleted_hosts(status, attempt)
 
 
 def _is_automatic(recovery: Recovery) -> bool:
@@ -155,17 +155,21 @@ def loss_beyond_terms(context: ReadOnlyContext, best: Candidate, assessment: Los
 
 def deleted_hosts(context: ReadOnlyContext, standing: StandingApproval) -> Iterator[str]:
     """Yield why a node whose only evidence of termination is a deleted Node may still be committing transactions."""
-    deleted = [
-        record
-        for record in old_nodes(context.status, context.attempt)
-        if record.ended is not None and record.ended.evidence is TerminationEvidence.MACHINE_DELETED
-    ]
+    deleted = _nodes_on_deleted_hosts(context.status, context.attempt)
     if not deleted:
         return
     if standing.deleted_hosts_cannot_write:
         yield from unmet_conditions(context.status, context.attempt, deleted)
     else:
         yield f"The Kubernetes node of {deleted[0].name} was deleted, which does not prove that it is powered off."
+
+
+def _nodes_on_deleted_hosts(status: NetworkStatus, attempt: Attempt) -> list[NodeRecord]:
+    return [
+        record
+        for record in old_nodes(status, attempt)
+        if record.ended is not None and record.ended.evidence is TerminationEvidence.MACHINE_DELETED
+    ]
 
 
 def unproven_terminations(context: ReadOnlyContext) -> Iterator[str]:

@@ -62,9 +62,7 @@ def persistent_volume_of(context: ReadOnlyContext, record: NodeRecord) -> Persis
 
 
 def _held_disk(context: ReadOnlyContext, waiting: NodeRecord) -> HeldDisk | None:
-    machines = context.observation.machines
-    users = (record for record in context.status.nodes_on_volume(waiting.volume) if has_run(record))
-    holder = max(users, key=lambda record: record.generation, default=None)
+    holder, machines = _last_user(context, waiting), context.observation.machines
     if machines is None or holder is None or holder.machine is None or holder.ended is None:
         return None
     if holder.machine.name in machines:
@@ -72,12 +70,23 @@ def _held_disk(context: ReadOnlyContext, waiting: NodeRecord) -> HeldDisk | None
     reports = list(_storage_obstacles(context, waiting))
     obstacle = next((one for one in reports if _is_attached_elsewhere(one)), None)
     # Kubernetes writes that Event once, and only for a scheduled pod.
-    is_likely = not reports and holder.ended.evidence in MACHINE_EVIDENCE and _waits_for_zonal_disk(context, waiting)
+    is_likely = not reports and _was_lost_with_its_host(holder) and _waits_for_zonal_disk(context, waiting)
     if obstacle is None and not is_likely:
         return None
     disk = HeldDisk(waiting, holder, holder.machine.name, holder.ended.at + RELEASED_WITHIN, obstacle)
     # Without a host, nothing shows whether Kubernetes has released the disk in time.
     return None if waiting.state is PodState.UNSCHEDULED and disk.is_overdue(context.now) else disk
+
+
+def _last_user(context: ReadOnlyContext, waiting: NodeRecord) -> NodeRecord | None:
+    """Return the last earlier node that ran on the volume, or whose host was lost while it may have had the disk."""
+    earlier = (record for record in context.status.nodes_on_volume(waiting.volume) if record is not waiting)
+    users = (record for record in earlier if has_run(record) or _was_lost_with_its_host(record))
+    return max(users, key=lambda record: record.generation, default=None)
+
+
+def _was_lost_with_its_host(record: NodeRecord) -> bool:
+    return record.ended is not None and record.ended.evidence in MACHINE_EVIDENCE
 
 
 def _storage_obstacles(context: ReadOnlyContext, waiting: NodeRecord) -> Iterator[Obstacle]:

@@ -166,6 +166,11 @@ def restore_status(context: ReadOnlyContext) -> Offer:
     return Offer(commands_for(context).kubectl("replace", "--subresource=status", "-f", "FILE"), LOSES_NOTHING)
 
 
+def cordon(machine: str) -> Offer:
+    """Keep new pods off a Kubernetes node."""
+    return Offer(kubectl_command("cordon", machine), LOSES_NOTHING)
+
+
 def uncordon(machine: str) -> Offer:
     """Allow pods on a Kubernetes node again."""
     return Offer(kubectl_command("uncordon", machine), LOSES_NOTHING)

@@ -30,7 +30,8 @@ class ScrubbedKubernetes(Kubernetes):
             damage = "a file has changed" if helper.volume in self.corrupted else None
             if helper.done_at is not None and helper.role is labels.Role.SCRUBBER:
                 free = int(helper.volume in self.claims and not self.claims[helper.volume].full)
-                helper.found = dump_report(ScrubReport(True, TxID(2, SNAPSHOT), damage, 1, SNAPSHOT, 1, free, 1))
+                report = ScrubReport(True, TxID(2, SNAPSHOT), damage, 1, SNAPSHOT, 1, free, 1)
+                helper.found = dump_report(self.storage.measured(helper.volume, report))
             elif helper.done_at is not None and helper.role is labels.Role.COMPARER and damage:
                 helper.exit_code = 1
 

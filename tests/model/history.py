@@ -189,6 +189,8 @@ class History:
             config_maps=frozenset(self.cluster.config_maps),
             identity=self.cluster.identity,
             probes=self.cluster.probes.outputs(),
+            events=self.cluster.event_views(self.now),
+            default_classes=self.cluster.default_classes(),
             machines=machines,
             volume_snapshots=dict(self.volume_snapshots),
             persistent_volumes=self.cluster.volume_views(),
@@ -377,7 +379,9 @@ class History:
                 raise Violation(f"{effect.pod} is let go, and the ledger that it holds goes along")
         match effect:
             case fx.CreateClaim(volume):
-                self.cluster.create_claim(volume, self.spec.storage.storage_class_name)
+                self.cluster.create_claim(volume, self.spec.storage.storage_class_name, self.spec.storage.size)
+            case fx.ExpandClaim(volume, _, size):
+                self.cluster.storage.request(volume, size, self.now)
             case fx.RecreateClaim(volume, persistent_volume):
                 self.cluster.reclaim(volume, persistent_volume)
             case fx.ApplyIdentity(instead_of):
@@ -808,6 +812,7 @@ class History:
             machine.cut = machine.cordoned = False
             self.cluster.power_on(machine.name)
             self.cluster.readmit_host(machine.name)
+        self.cluster.storage.repair()
         self.cluster.sticks.clear()
         self.cluster.sidecar_faults.clear()
         self.cluster.oom_container = None

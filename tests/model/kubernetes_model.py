@@ -16,6 +16,7 @@ from ccf_operator.contract.scrub_report import ScrubReport, dump_report
 from ccf_operator.domain.observation import (
     ClaimView,
     ContainerView,
+    EventView,
     MachineView,
     PersistentVolumeView,
     PodView,
@@ -44,6 +45,7 @@ from model.ccf_model import (
     service_of,
 )
 from model.image_probes import ImageProbes
+from model.storage_driver import StorageDriver, repeated_event
 from simulator.versions import Version
 
 IMAGE = "ccf:7"
@@ -167,6 +169,8 @@ class Pod:
     killed_at: datetime | None = None
     """When the kubelet sends SIGKILL, because the process did not react to SIGTERM."""
     sidecars: dict[str, ContainerView] = field(default_factory=dict)
+    mount_failure: tuple[str, str] | None = None
+    """The reason and the message of the Event that reports why its volume is not mounted."""
 
     def fits(self, machine: Machine) -> bool:
         """Return whether a host is large enough for the pod."""
@@ -277,6 +281,8 @@ class Scanner:
     """The generation and the transaction of a write check."""
     removes: tuple[int, ...] = ()
     """The generations that a scrubber removes if the ledger is intact."""
+    fails_to_mount_on: str | None = None
+    """The host on which it waits for a storage driver that is down."""
 
 
 class Kubernetes:
@@ -295,6 +301,9 @@ class Kubernetes:
         """Volumes that were destroyed with a PVC that was deleted while in use."""
         self.provisioned: list[str] = []
         """The PVC name of each volume that was ever provisioned."""
+        self.default_class = STORAGE_CLASSES[0]
+        """The class that admission writes into a new PVC without one. A PVC keeps it if the default changes."""
+        self.storage = StorageDriver()
         self.namespace_terminating = False
         self.scanners: dict[str, Scanner] = {}
         self.probes = ImageProbes()
@@ -336,13 +345,15 @@ class Kubernetes:
 
     # Operator actions
 
-    def create_claim(self, name: str, storage_class: str | None = None) -> None:
+    def create_claim(self, name: str, storage_class: str | None = None, size: str = "10Gi") -> None:
         if name not in self.claims:
             others = sum(volume == name for volume in self.provisioned)
             self.provisioned.append(name)
             volume = f"pv-{name}" if others == 0 else f"pv-{name}.{others}"
             self.claims[name] = Claim(self._uid(), self.network_uid, name=name, volume=volume)
-            self.claims[name].storage_class = storage_class or STORAGE_CLASSES[0]
+            self.claims[name].storage_class = storage_class or self.default_class
+            if self.storage.disks:
+                self.storage.add_disk(name, size)
 
     def reclaim(self, name: str, volume: str) -> None:
         if name not in self.claims:
@@ -477,6 +488,7 @@ class Kubernetes:
 
     def tick(self, now: datetime) -> None:
         self._grace_left.clear()
+        self._expand_disks(now)
         for pod in self.pods_and_orphans():
             if pod.durability is Durability.PERIODIC and pod.process is not None and pod.sync_hangs_since is None:
                 pod.process.disk.sync()  # The sync also runs once after CCF has exited.
@@ -495,6 +507,10 @@ class Kubernetes:
                 self._sync(pod, machine, now)
         for scanner in self.scanners.values():
             claim = self.claims.get(scanner.volume)
+            is_blocked = self.storage.is_down and claim is not None and scanner.found is None
+            scanner.fails_to_mount_on = claim.machine if is_blocked else None
+            if is_blocked:
+                continue
             machine = self._helper_host(scanner, claim) if claim is not None and not claim.hangs else None
             if claim is None or machine is None or not machine.works or not machine.exists or machine.tainted:
                 continue
@@ -505,7 +521,8 @@ class Kubernetes:
                 is_found = disk.base < tx_id.seqno <= disk.base + len(disk.entries)
                 scanner.found, scanner.exit_code = "", 0 if is_found else 4
             elif scanner.role is labels.Role.SCRUBBER:
-                scanner.found = dump_report(ScrubReport(True, None, None, 0, None, 1, int(not claim.full), 1))
+                report = ScrubReport(True, None, None, 0, None, 1, int(not claim.full), 1)
+                scanner.found = dump_report(self.storage.measured(scanner.volume, report))
             elif scanner.role is labels.Role.COMPARER:
                 scanner.found, scanner.exit_code = ("", 0) if claim.damage is None else ("a file has changed", 1)
             else:
@@ -520,6 +537,16 @@ class Kubernetes:
                         "problems": [],
                     }
                 )
+
+    def _expand_disks(self, now: datetime) -> None:
+        self.storage.tick(now)
+        for name in self.storage.disks if self.storage.expands_online else ():
+            if any(self._writers(name)):
+                self._grow_file_system(name)
+
+    def _grow_file_system(self, volume: str) -> None:
+        if volume in self.claims and self.storage.grow_file_system(volume):
+            self.drain(volume)
 
     def _helper_host(self, scanner: Scanner, claim: Claim) -> Machine | None:
         """Return the host on which a helper pod has mounted its volume."""
@@ -616,7 +643,8 @@ class Kubernetes:
             pod.seen = ContainerView(started_at=now, terminated=_ccf_termination(pod))
 
     def _start_containers(self, pod: Pod) -> None:
-        if pod.stuck is not None:
+        pod.mount_failure = self.storage.mount_failure(pod.machine)
+        if pod.stuck is not None or pod.mount_failure is not None:
             pod.never_started = pod.never_started or pod.deleting
             return
         if pod.deleting and pod.follows_staging_pod:
@@ -630,6 +658,7 @@ class Kubernetes:
         if self.claims[pod.volume].hangs:
             pod.stage_hangs = not pod.follows_staging_pod
             return
+        self._grow_file_system(pod.volume)
         if not pod.follows_staging_pod:
             self._stage(pod)
         if not pod.is_staging and pod.stage_code in (None, 0):
@@ -685,7 +714,7 @@ class Kubernetes:
             error = "OSError: [Errno 30] Read-only file system"
             pod.stage_code, pod.stage_message = 9, json.dumps({"version": 1, "outcome": "DiskError", "error": error})
             return
-        if claim.full:
+        if claim.full or not self.storage.fits_ledger(pod.volume):
             pod.stage_code, pod.stage_message = (
                 8,
                 json.dumps(
@@ -941,6 +970,7 @@ class Kubernetes:
     def _view(self, pod: Pod) -> PodView:
         is_running = pod.seen.running and not pod.awaits_sidecar
         started = pod.stage_code is not None and (pod.rejected is None or pod.seen.terminated is not None)
+        has_sandbox = pod.stuck is not PodState.ATTACHING and pod.mount_failure is None
         return PodView(
             name=pod.name,
             uid=pod.uid,
@@ -953,7 +983,7 @@ class Kubernetes:
             has_deadline=pod.terminal,
             has_lost_sandbox=pod.has_lost_sandbox and not pod.never_started and not pod.rejected,
             ready=pod.seen.running,
-            ip="10.0.0.1" if pod.machine and pod.stuck is not PodState.ATTACHING and not pod.rejected else None,
+            ip="10.0.0.1" if pod.machine and has_sandbox and not pod.rejected else None,
             machine=pod.machine,
             owner_uid=pod.owner_uid,
             stage=ContainerView(terminated=_stage_termination(pod))
@@ -984,8 +1014,24 @@ class Kubernetes:
             if pod.has_sync_container and pod.seen.running and self.machines[pod.machine or ""].works
         }
 
+    def event_views(self, now: datetime) -> dict[str, tuple[EventView, ...]]:
+        """Return the Events of the storage driver and the volume controller, by the UID of their object."""
+        found = {pod.uid: (*pod.mount_failure, pod.created_at) for pod in self.pods.values() if pod.mount_failure}
+        for helper in self.scanners.values():
+            if failure := self.storage.mount_failure(helper.fails_to_mount_on):
+                found[helper.uid] = *failure, helper.created_at
+        for claim in self.claims.values():
+            if claim.storage_class not in STORAGE_CLASSES and claim.machine is None:
+                missing = f'storageclass.storage.k8s.io "{claim.storage_class}" not found'
+                found[claim.uid] = "ProvisioningFailed", missing, now
+        return {uid: (repeated_event(*event, now),) for uid, event in found.items()}
+
+    def default_classes(self) -> dict[str, str]:
+        """Return what a dry run shows about each Pending PVC."""
+        return {claim.uid: self.default_class for claim in self.claims.values() if claim.machine is None}
+
     def claim_views(self) -> dict[str, ClaimView]:
-        return {
+        views = {
             name: ClaimView(
                 name,
                 claim.uid,
@@ -998,6 +1044,7 @@ class Kubernetes:
             )
             for name, claim in self.claims.items()
         }
+        return {name: self.storage.with_sizes(view) for name, view in views.items()}
 
     def volume_views(self) -> dict[str, PersistentVolumeView]:
         bound = {
@@ -1104,11 +1151,11 @@ def _scanner_view(name: str, pod: Scanner) -> PodView:
         phase="Succeeded" if pod.found is not None else "Pending",
         ready=False,
         ip=None,
-        machine=None,
+        machine=pod.fails_to_mount_on,
         owner_uid=pod.owner_uid,
         stage=ContainerView(),
         ccf=ContainerView(),
-        unschedulable=None if pod.found is not None else "no machine",
+        unschedulable=None if pod.found is not None or pod.fails_to_mount_on else "no machine",
         scanner=ContainerView(terminated=ended),
         claim=pod.volume,
     )

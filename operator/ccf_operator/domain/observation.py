@@ -269,6 +269,16 @@ class EventView:
     last_at: datetime
     awaits_authorizer: bool = False
     """Whether a kubelet failed only because it saw the pod before the API server's node authorizer did."""
+    at_attach_limit: bool = False
+    """Whether the storage driver reports that the Kubernetes node cannot attach another volume."""
+
+
+@dataclass(frozen=True)
+class PendingResize:
+    """The PVC condition `FileSystemResizePending`: the disk has grown, and a kubelet must grow its file system."""
+
+    message: str
+    since: datetime | None
 
 
 @dataclass(frozen=True)
@@ -291,6 +301,7 @@ class ClaimView:
     """The actual size of the volume, as Kubernetes reports it."""
     expansion_problem: str | None = None
     """The message from the storage driver or a kubelet that explains why the volume is not expanding."""
+    pending_resize: PendingResize | None = None
     storage_class: str | None = None
     access_modes: tuple[str, ...] = ()
 
@@ -615,6 +626,8 @@ class Observation:
     """The outcome of the last request of each kind. None means success. A kind is absent until it is first sent."""
     events: Mapping[str, tuple[EventView, ...]] = field(default_factory=dict)
     """The Kubernetes events of pods, PVCs and Services that have made no progress for a while, by object UID."""
+    default_classes: Mapping[str, str] = field(default_factory=dict)
+    """By the UID of a Pending PVC, the StorageClass that it would get if it were created now. Absent if unknown."""
     governance: GovernanceState | None = None
     """The members and proposals that the agreed primary reported.
 

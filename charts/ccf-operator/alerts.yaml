@@ -129,7 +129,15 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: A volume of network {{ $labels.namespace }}/{{ $labels.network }} has less than 20% free space. Its CCF node exits when the volume is full.
+          summary: A volume of network {{ $labels.namespace }}/{{ $labels.network }} has less than 20% free space, or a new volume would. A CCF node exits when its volume is full.
+          runbook_url: docs/runbooks/volume-filling.md
+      - alert: CCFVolumeNotMeasured
+        # A failed scrub is retried after an hour, so a single failure stays quiet.
+        expr: last_over_time(max without (pod, instance) (ccf_network_unmeasured_volumes{network!~"ccf-drill-[0-9a-f]{8}"})[150s:10s]) > 0
+        for: 2h
+        labels: {severity: warning}
+        annotations:
+          summary: The operator cannot measure the free space or verify the ledger on a volume of network {{ $labels.namespace }}/{{ $labels.network }}. See its VolumeFilling condition.
           runbook_url: docs/runbooks/volume-filling.md
       - alert: CCFLedgerDamaged
         expr: last_over_time(min without (pod, instance) (ccf_network_condition{condition="LedgersIntact", status="false", network!~"ccf-drill-[0-9a-f]{8}"})[150s:10s]) == 1

@@ -3716,6 +3716,14 @@ spec:
                       type: string
                     missingBytes:
                       type: integer
+                    expansion:
+                      type: string
+                      enum:
+                      - Refused
+                      - Failed
+                      - RemountRequired
+                      - Expanding
+                      - Other
                     since:
                       type: string
                       format: date-time

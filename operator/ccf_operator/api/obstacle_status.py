@@ -6,7 +6,7 @@ from enum import StrEnum
 
 from pydantic import Field
 
-from ccf_operator.api.base import Moment, StatusModel
+from ccf_operator.api.base import Moment, OpenEnum, StatusModel
 
 
 class ObstacleSource(StrEnum):
@@ -72,6 +72,7 @@ class ObstacleReason(StrEnum):
     OOM_KILLED = "OOMKilled"
     FAILED_MOUNT = "FailedMount"
     FAILED_ATTACH_VOLUME = "FailedAttachVolume"
+    ATTACH_LIMIT_REACHED = "AttachLimitReached"
     FAILED_CREATE_POD_SANDBOX = "FailedCreatePodSandBox"
     NETWORK_NOT_READY = "NetworkNotReady"
     PROVISIONING_FAILED = "ProvisioningFailed"
@@ -101,6 +102,19 @@ class ObstacleReason(StrEnum):
     LOAD_BALANCER_PORT_ERROR = "LoadBalancerPortError"
 
 
+class ExpansionState(OpenEnum):
+    """The state of a volume that is smaller than `spec.storage.size`."""
+
+    REFUSED = "Refused"
+    """The API server rejects the larger request."""
+    FAILED = "Failed"
+    """The storage driver or a kubelet reports an error."""
+    REMOUNT_REQUIRED = "RemountRequired"
+    """The disk has grown, but its file system does not grow while the node runs."""
+    EXPANDING = "Expanding"
+    OTHER = "Other"
+
+
 class UnexpectedAnswer(StatusModel):
     """A response from a CCF node that the operator cannot use, and that is not normal for the node's situation."""
 
@@ -128,6 +142,11 @@ class Obstacle(StatusModel):
     missing_bytes: int | None = Field(
         default=None,
         description="For a volume that is too full, the additional free space that is needed in bytes, if known.",
+    )
+    expansion: ExpansionState | None = Field(
+        default=None,
+        description="For a volume that lacks disk space, the state of its expansion to `spec.storage.size`. Absent if "
+        "the volume already has that size. Raise the size only if this field is absent.",
     )
     since: Moment = Field(description="Time when the problem was first seen.")
 

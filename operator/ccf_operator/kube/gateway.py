@@ -407,6 +407,11 @@ class Gateway(ApiRequests):
 
         return await on_error(DEFAULT_RETRY, lambda error: isinstance(error, AlreadyExists), make)
 
+    async def create_in_dry_run(self, manifest: Mapping[str, Any]) -> Raw:
+        """Return an object as admission would change it, without creating it. Raises KubeError."""
+        path = resource_path(manifest["kind"], manifest["metadata"]["namespace"])
+        return await self._request("POST", path, body=dict(manifest), query={"dryRun": "All"})
+
     async def apply(
         self,
         manifest: Mapping[str, Any],

@@ -29,6 +29,7 @@ from ccf_operator.domain.observation import (
     KubeServiceView,
     MachineView,
     NotReady,
+    PendingResize,
     PersistentVolumeView,
     PodView,
     Terminated,
@@ -57,6 +58,16 @@ _STOP_DEADLINE_SECONDS = 1
 """The `activeDeadlineSeconds` with which the effect `StopSidecars` makes the kubelet stop a pod."""
 _EXPANSION_FAILED = frozenset({"ControllerResizeError", "NodeResizeError"})
 """PVC conditions that explain why a volume expansion failed (Kubernetes 1.31 and later)."""
+_EXPANSION_ABANDONED = ("Infeasible", "Failed")
+"""The endings of the values of `allocatedResourceStatuses` for an error that retries do not fix."""
+
+_ATTACH_LIMIT = re.compile(
+    r"code = ResourceExhausted(?!.*(\brate|quota))|AttachmentLimitExceeded|maximum_persistent_disks"
+    r"|maximum (allowed )?number of (data disks|disk devices)|disks count should be less than",
+    re.IGNORECASE,
+)
+"""How storage drivers report that a host can attach no more volumes. CSI specifies the first form, which some drivers
+also use for the rate limits of their cloud. The others are those of AWS, Google Cloud, Azure and OpenStack."""
 
 _NOT_YET_AUTHORIZED = (
     "no relationship found between node",
@@ -447,7 +458,7 @@ def _volume_affinity(spec: Mapping[str, Any]) -> tuple[dict[str, frozenset[str]]
 def claim_view(raw: Mapping[str, Any], volume: PersistentVolumeView | None = None) -> ClaimView:
     """Return the view of a PVC. The reclaim policy comes from `volume`, if its PersistentVolume could be read."""
     metadata, status = raw["metadata"], raw.get("status") or {}
-    problems = (one for one in status.get("conditions") or [] if one.get("type") in _EXPANSION_FAILED)
+    conditions = {one.get("type"): one for one in status.get("conditions") or [] if one.get("status") != "False"}
     return ClaimView(
         name=metadata["name"],
         uid=metadata["uid"],
@@ -460,10 +471,25 @@ def claim_view(raw: Mapping[str, Any], volume: PersistentVolumeView | None = Non
         version=metadata.get("resourceVersion"),
         requested=_storage((raw.get("spec") or {}).get("resources", {}).get("requests")),
         capacity=_storage(status.get("capacity")),
-        expansion_problem=next((str(one.get("message") or one["type"]) for one in problems), None),
+        expansion_problem=_expansion_problem(status, conditions),
+        pending_resize=_pending_resize(conditions.get("FileSystemResizePending")),
         storage_class=(raw.get("spec") or {}).get("storageClassName"),
         access_modes=tuple((raw.get("spec") or {}).get("accessModes") or ()),
     )
+
+
+def _expansion_problem(status: Mapping[str, Any], conditions: Mapping[str, Mapping[str, Any]]) -> str | None:
+    for kind, condition in conditions.items():
+        if kind in _EXPANSION_FAILED:
+            return str(condition.get("message") or kind)
+    state = _storage(status.get("allocatedResourceStatuses"))
+    return state if state.endswith(_EXPANSION_ABANDONED) else None
+
+
+def _pending_resize(condition: Mapping[str, Any] | None) -> PendingResize | None:
+    if condition is None:
+        return None
+    return PendingResize(str(condition.get("message") or ""), moment(condition.get("lastTransitionTime")))
 
 
 def _storage(quantities: Mapping[str, Any] | None) -> str:
@@ -509,6 +535,7 @@ def event_view(raw: Mapping[str, Any]) -> EventView | None:
         first_at=first,
         last_at=max(first, last or first),
         awaits_authorizer=any(words in message for words in _NOT_YET_AUTHORIZED),
+        at_attach_limit=_ATTACH_LIMIT.search(message) is not None,
     )
 
 

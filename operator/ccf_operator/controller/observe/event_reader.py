@@ -56,7 +56,7 @@ class EventReader:
             try:
                 listed = await self._list_events(*key)
             except KubeError:
-                return False  # the status shows less detail, but no decision depends on it
+                return False  # The status shows less detail, and a stuck pod waits for its deadline.
         previous = reading.value or ()
         reading.update(tuple(view for raw in listed if (view := event_view(raw)) is not None))
         return reading.value != previous

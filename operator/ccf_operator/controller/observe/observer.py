@@ -38,6 +38,7 @@ from ccf_operator.controller.network_object import (
 )
 from ccf_operator.controller.observe.background_reader import BackgroundReader, Reading
 from ccf_operator.controller.observe.constitution_poller import ConstitutionPoller, EvaluationQueues
+from ccf_operator.controller.observe.default_class_reader import DefaultClassReader
 from ccf_operator.controller.observe.event_reader import EventReader, stuck
 from ccf_operator.controller.observe.governance_poller import AskGovernance, GovernancePoller
 from ccf_operator.controller.observe.name_resolution import NameResolver
@@ -79,6 +80,7 @@ from ccf_operator.domain.observation import (
     VolumeSnapshotView,
     annotation_on,
 )
+from ccf_operator.domain.obstacles.kubernetes_events import awaited_volumes
 from ccf_operator.domain.obstacles.services import why_unusable
 from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapshots
 from ccf_operator.domain.requeue import WAITING
@@ -175,6 +177,7 @@ class Observer:
         self._constitution_poller = ConstitutionPoller(evaluations or EvaluationQueues(), notify)
         self._name_resolver = NameResolver(notify)
         self._event_reader = EventReader(gateway.list_events_about, notify)
+        self._default_class_reader = DefaultClassReader(gateway.create_in_dry_run, notify)
         self._probe_reader = ProbeReader(gateway.read_log, notify)
         self.reachability = reachability or Reachability()
         self._clock = clock
@@ -324,6 +327,7 @@ class Observer:
             namespace_terminating=namespace_terminating,
             probes=self._probe_reader.latest(network.namespace, pods.values(), network.uid, maybe_refused),
             events=self._event_reader.latest(network.namespace, _stuck(partial, pods)),
+            default_classes=self._default_class_reader.latest(partial),
             governance=governance,
             operator_member=self._with_evaluation(partial, governance),
             allowed_host_data=join_policy.snp_host_data if join_policy is not None else frozenset(),
@@ -630,7 +634,7 @@ def _stuck(observation: Observation, pods: Mapping[str, PodView]) -> frozenset[s
         pods.values(),
         observation.claims.values(),
         observation.uid,
-        {volume.name for volume in observation.status.volumes},
+        awaited_volumes(observation.status, pods.values()),
     )
 
 

@@ -8,24 +8,32 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from datetime import timedelta
+from functools import partial
 
+from ccf_operator.api.attempt_status import CandidateResult
+from ccf_operator.api.obstacle_status import ExpansionState
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import ExpandClaim
-from ccf_operator.domain.observation import ClaimView, RefusedEffect
+from ccf_operator.domain.observation import ClaimView, PendingResize
 from ccf_operator.model.names import standby_volume
 from ccf_operator.model.quantities import to_bytes
+
+REMOUNT_AFTER = timedelta(minutes=10)
+"""How long a mounted file system may take to follow its disk. A kubelet that can grow it needs about two minutes."""
 
 
 @dataclass(frozen=True)
 class Expansion:
-    """A PVC that is smaller than the spec requires. `refusal` is set if the request to expand it was rejected."""
+    """A PVC that has only `capacity` instead of the `size` in the spec."""
 
     volume: str
     capacity: str
-    refusal: RefusedEffect | None = None
-    problem: str | None = None
-    """The error that the storage driver or a kubelet reported for the expansion."""
+    size: str
+    state: ExpansionState
+    detail: str = ""
+    """The message of the API server, or of the PVC's condition."""
 
 
 def expansion_changes(context: ReadOnlyContext) -> Iterator[ExpandClaim]:
@@ -40,31 +48,77 @@ def expansion_changes(context: ReadOnlyContext) -> Iterator[ExpandClaim]:
 def pending_expansions(context: ReadOnlyContext) -> tuple[Expansion, ...]:
     """Return the PVCs whose expansion has not finished, sorted by name.
 
-    A PVC without a live node is left out once it requests the right size, because its file system grows only when the
-    next node mounts it.
+    A PVC that no node or recovery needs is left out once it requests the right size, because its file system grows only
+    when the next node mounts it.
     """
-    live = {record.volume for record in context.status.current_nodes()}
-    wanted = to_bytes(context.spec.storage.size) or 0
-    found = []
-    for claim in _too_small(context):
-        if claim.name in live or to_bytes(claim.requested) != wanted:
-            refusal = context.observation.refusal(ExpandClaim, of=claim.name)
-            found.append(Expansion(claim.name, claim.capacity, refusal, claim.expansion_problem))
-    return tuple(sorted(found, key=lambda one: one.volume))
+    wanted = to_bytes(context.spec.storage.size)
+    pending = (it for it in _too_small(context) if _is_needed(context, it) or to_bytes(it.requested) != wanted)
+    return tuple(sorted((_expansion(context, claim) for claim in pending), key=lambda one: one.volume))
+
+
+def expansion_of(context: ReadOnlyContext, volume: str) -> Expansion | None:
+    """Return the unfinished expansion of a volume, or None if it has the size in the spec or is not expanded."""
+    return next((_expansion(context, claim) for claim in _too_small(context) if claim.name == volume), None)
+
+
+def _is_needed(context: ReadOnlyContext, claim: ClaimView) -> bool:
+    status = context.status
+    if any(record.volume == claim.name for record in status.current_nodes()):
+        return True
+    if status.attempt is not None and status.attempt.winner is None:
+        candidates = (it for it in status.attempt.candidates if it.result is not CandidateResult.EXCLUDED)
+        return any(candidate.volume == claim.name for candidate in candidates)
+    # Before a recovery begins, nothing mounts the volume of a terminated node, so only its disk can grow.
+    voters = status.configuration.nodes if status.configuration is not None else ()
+    return claim.pending_resize is None and any(it.node_id in voters for it in status.nodes_on_volume(claim.name))
+
+
+def _expansion(context: ReadOnlyContext, claim: ClaimView) -> Expansion:
+    in_state = partial(Expansion, claim.name, claim.capacity, context.spec.storage.size)
+    refusal = context.observation.refusal(ExpandClaim, of=claim.name)
+    if refusal is not None and not refusal.passing:
+        return in_state(ExpansionState.REFUSED, refusal.message)
+    if claim.expansion_problem is not None:
+        return in_state(ExpansionState.FAILED, claim.expansion_problem)
+    if claim.pending_resize is not None and _needs_remount(context, claim.name, claim.pending_resize):
+        return in_state(ExpansionState.REMOUNT_REQUIRED, claim.pending_resize.message)
+    return in_state(ExpansionState.EXPANDING)
+
+
+def _needs_remount(context: ReadOnlyContext, volume: str, pending: PendingResize) -> bool:
+    """Return whether a node has served from a volume for a long time, in which its file system has not grown."""
+    serving = (it for it in context.status.current_nodes() if it.volume == volume and it.serving)
+    since = (max(record.planned_at, pending.since or record.planned_at) for record in serving)
+    return any(context.now - at >= REMOUNT_AFTER for at in since)
+
+
+def describe_expansion(expansion: Expansion, subject: str = "the volume") -> str:
+    """Describe an expansion. Equal descriptions of several volumes appear only once in a message."""
+    change = f"{subject} from {expansion.capacity} to {expansion.size}"
+    match expansion.state:
+        case ExpansionState.REFUSED:
+            return f"Kubernetes refused to expand {change}: {expansion.detail}"
+        case ExpansionState.FAILED:
+            return f"The expansion of {change} has failed: {expansion.detail}"
+        case ExpansionState.REMOUNT_REQUIRED:
+            return f"The expansion of {change} has the condition FileSystemResizePending: {expansion.detail}"
+        case _:
+            return f"Kubernetes is expanding {change}."
 
 
 def grown_volumes(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
-    """Yield the volumes whose capacity has reached the size in the spec.
+    """Yield the volumes that have the size in the spec, or get it as soon as a pod mounts them.
 
-    The caller records that they match the storage spec, so that a joiner can retry a volume that ran out of disk space.
+    The caller records that they match the storage spec, so that a node can retry a volume that ran out of disk space.
     """
     wanted = to_bytes(context.spec.storage.size)
     if wanted is None or not _may_expand(context):
         return
     for volume in context.status.volumes:
-        claim = context.claim(volume.name)
-        capacity = to_bytes(claim.capacity) if claim is not None else None
-        if capacity is not None and capacity >= wanted:
+        if (claim := context.claim(volume.name)) is None:
+            continue
+        size = to_bytes(claim.requested if claim.pending_resize is not None else claim.capacity)
+        if size is not None and size >= wanted:
             yield volume
 
 

@@ -8,10 +8,11 @@ from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import NODE_BACKOFF, PLACELESS_WAIT
+from ccf_operator.domain.nodes.futile_starts import why_start_is_futile
 from ccf_operator.domain.nodes.image_refusals import may_start_first_node
 from ccf_operator.domain.nodes.machines import is_machine_available
 from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec, is_claim_unbound
-from ccf_operator.domain.nodes.pod_progress import has_waited_too_long, may_have_started, was_start_interrupted
+from ccf_operator.domain.nodes.pod_progress import has_waited_too_long, may_have_started
 from ccf_operator.domain.nodes.termination import describe_ccf_failure, may_have_run_unseen
 from ccf_operator.domain.spec_digests import first_node_digest, storage_digest
 
@@ -98,7 +99,7 @@ def never_starts(context: ReadOnlyContext, first: NodeRecord) -> bool:
         return is_tried_again(first) and context.now - first.ended.at >= wait
     if may_have_started(first, context.pod(first)):
         return False
-    is_hopeless = _has_lost_its_volume(context, first) or was_start_interrupted(first, context.pod(first))
+    is_hopeless = _has_lost_its_volume(context, first) or why_start_is_futile(context, first) is not None
     return is_hopeless or has_waited_too_long(first, context.spec.recovery, context.now)
 
 

@@ -21,16 +21,20 @@ from ccf_operator.domain.membership.joiner_planning import PLACELESS_WAIT
 from ccf_operator.domain.membership.known_to_primary import is_rolled_back
 from ccf_operator.domain.membership.trust_objections import is_target_gone
 from ccf_operator.domain.nodes.active_writers import found_active_writer
+from ccf_operator.domain.nodes.futile_starts import why_start_is_futile
 from ccf_operator.domain.nodes.machines import is_cordoned, is_machine_available
 from ccf_operator.domain.nodes.new_pod_settings import replacements_use_new_pod_settings
-from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec, is_claim_unbound, matches_wanted_spec
+from ccf_operator.domain.nodes.outdated_pods import (
+    has_outdated_spec,
+    is_claim_unbound,
+    matches_wanted_spec,
+    wants_another_claim,
+)
 from ccf_operator.domain.nodes.pod_progress import (
-    START_INTERRUPTED,
     UNTIL_IT_RUNS,
     describe_state,
     has_waited_too_long,
     may_have_started,
-    was_start_interrupted,
 )
 from ccf_operator.domain.nodes.published_names import awaits_record_since
 from ccf_operator.domain.nodes.termination import (
@@ -108,7 +112,7 @@ class JoinerState(Enum):
     RUNNING = auto()
     """The joiner is running, or there is no evidence that it is not."""
     INTERRUPTED = auto()
-    """The pod lost its sandbox before CCF started. Its volume is not the cause."""
+    """The pod will never start on its Kubernetes node (see `futile_starts`). Its volume is not the cause."""
     NO_SPREAD_PLACE = auto()
     """The pod was not scheduled at the place that would spread the nodes best. The next joiner accepts a worse one."""
     BETTER_VOLUME = auto()
@@ -230,7 +234,8 @@ def judge_joiner(
     elif _has_target_ended(context.status, record):
         return JoinerState.TARGET_GONE, _TARGET_ENDED
     if has_outdated_spec(context, record):
-        return JoinerState.OUTDATED, "The spec has changed."
+        changed = "The settings for new PVCs have" if wants_another_claim(context, record) else "The spec has"
+        return JoinerState.OUTDATED, f"{changed} changed."
     if may_have_started(record, pod):
         return JoinerState.RUNNING, ""
     return _judge_unstarted(context, record)
@@ -270,8 +275,8 @@ def _judge_unstarted(context: ReadOnlyContext, record: NodeRecord) -> tuple[Join
     pod = context.pod(record)
     if record.move_deadline is not None and record.state is PodState.UNSCHEDULED:
         return JoinerState.STARTING, ""
-    if was_start_interrupted(record, pod):
-        return JoinerState.INTERRUPTED, START_INTERRUPTED
+    if (why := why_start_is_futile(context, record)) is not None:
+        return JoinerState.INTERRUPTED, why
     if (own := _better_volume(context, record)) is not None:
         return JoinerState.BETTER_VOLUME, f"It can reuse volume {own.name} when Kubernetes node {own.machine} returns."
     if has_placement_failed(context, record):

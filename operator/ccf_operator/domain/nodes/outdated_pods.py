@@ -34,7 +34,7 @@ def _differs_from_spec(context: ReadOnlyContext, record: NodeRecord) -> bool:
         return pod.images.get(CCF, spec.image) != spec.image
     return (
         not matches_wanted_spec(context, record)
-        or _wants_another_claim(context, record)
+        or wants_another_claim(context, record)
         or _belongs_to_another_node(context.observation, record, pod)
     )
 
@@ -58,7 +58,8 @@ def _belongs_to_another_node(observation: Observation, record: NodeRecord, pod: 
     return observation.config_map_digests.get(record.name) not in (None, node_digest(record))
 
 
-def _wants_another_claim(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def wants_another_claim(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a node waits for an unbound PVC that would get other settings if it were created now."""
     volume = context.status.volume(record.volume)
     return (
         volume is not None

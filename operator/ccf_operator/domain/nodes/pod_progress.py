@@ -36,8 +36,6 @@ UNTIL_IT_RUNS = frozenset({PodState.ATTACHING, PodState.PULLING, PodState.CREATI
 WITH_DEADLINE = UNTIL_IT_RUNS | {PodState.UNSCHEDULED}
 """The states that have a deadline. A missing pod has none, because every reconcile tries to create it."""
 
-START_INTERRUPTED = "The pod lost its sandbox while it was starting, for example in a power cut."
-
 _DESCRIPTIONS = {
     PodState.NOT_CREATED: "The pod has not been created.",
     PodState.UNSCHEDULED: "The pod has not been scheduled to a Kubernetes node.",
@@ -162,11 +160,6 @@ def state_deadline(record: NodeRecord, recovery: Recovery) -> datetime | None:
     if record.state is PodState.STAGING:
         return _read_deadline(since, record.staged, recovery)
     return since + Backoff(limit, max(limit, LONGEST)).delay(record.tries + 1)
-
-
-def was_start_interrupted(record: NodeRecord, pod: PodView | None) -> bool:
-    """Return whether the kubelet will never start a node, so that no deadline is worth waiting for."""
-    return pod is not None and pod.has_lost_sandbox and not may_have_started(record, pod)
 
 
 def reads_no_further(since: datetime, read: StageProgress | None, recovery: Recovery, now: datetime) -> bool:

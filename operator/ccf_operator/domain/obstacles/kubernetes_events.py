@@ -12,8 +12,10 @@ from datetime import datetime, timedelta
 
 from ccf_operator.api.node_status import PodState
 from ccf_operator.api.obstacle_status import ObstacleReason, ObstacleSource
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.domain.helper_pods.policy import kind_of
 from ccf_operator.domain.nodes.pod_progress import pod_state
-from ccf_operator.domain.observation import ClaimView, EventView, PodView
+from ccf_operator.domain.observation import ClaimView, EventView, Observation, PodView
 
 EVENT_EXPIRY = timedelta(minutes=15)
 """A failure that is not reported again within this time is resolved.
@@ -81,6 +83,14 @@ class EventProblem:
     source: ObstacleSource
     reason: str
     message: str
+    at_attach_limit: bool = False
+
+
+def awaited_volumes(status: NetworkStatus, pods: Iterable[PodView]) -> set[str]:
+    """Return the volumes that a node or a helper pod needs. The Events of the other PVCs explain no wait."""
+    of_helpers = {pod.volume for pod in pods if pod.volume and kind_of(pod) is not None and not pod.deleting}
+    of_nodes = {record.volume for record in status.live_nodes() if record.stop is None}
+    return {volume.name for volume in status.volumes} & (of_helpers | of_nodes)
 
 
 def is_stuck(pod: PodView) -> bool:
@@ -103,6 +113,15 @@ def pod_problems(pod: PodView, events: Iterable[EventView], now: datetime) -> It
         )
 
 
+def why_pods_are_stuck(observation: Observation) -> dict[str, str]:
+    """Return the message of the first problem of each pod that has one, by pod name."""
+    found: dict[str, str] = {}
+    for pod in observation.pods.values():
+        for problem in pod_problems(pod, observation.events.get(pod.uid, ()), observation.now):
+            found.setdefault(pod.name, problem.message)
+    return found
+
+
 def claim_problems(claim: ClaimView, events: Iterable[EventView], now: datetime) -> Iterator[EventProblem]:
     """Yield the problems that keep a PVC from being bound."""
     if is_unbound(claim):
@@ -122,4 +141,5 @@ def _unresolved_problems(kinds: Mapping[str, _Kind], events: list[EventView], no
             continue
         is_resolved = any(other in last and last[other].last_at >= found.last_at for other in kind.resolved_by)
         if not is_resolved and (kind.once or now - found.last_at < EVENT_EXPIRY):
-            yield EventProblem(kind.source, reason, found.message)
+            at_limit = found.at_attach_limit and reason == ObstacleReason.FAILED_ATTACH_VOLUME
+            yield EventProblem(kind.source, reason, found.message, at_limit)

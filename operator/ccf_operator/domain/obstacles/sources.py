@@ -5,14 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 
-from ccf_operator.api.attempt_status import Attempt, CandidateResult
+from ccf_operator.api.attempt_status import CandidateResult
 from ccf_operator.api.endpoint_patterns import pattern_problems
 from ccf_operator.api.event_reasons import EventReason
-from ccf_operator.api.node_status import AbsenceCause, NodeRecord
+from ccf_operator.api.node_status import AbsenceCause
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource, UnexpectedAnswer
 from ccf_operator.api.pod_settings import UserAssignment
-from ccf_operator.api.status import NetworkStatus
-from ccf_operator.ccf.failure_log import suggests_full_disk
 from ccf_operator.contract.layout import STAGE
 from ccf_operator.domain.cluster.newer_formats import newer_formats
 from ccf_operator.domain.context import ReadOnlyContext
@@ -20,30 +18,23 @@ from ccf_operator.domain.helper_pods.policy import Kind, kind_of
 from ccf_operator.domain.membership.known_to_primary import describe_unregistered, unregistered_joiners
 from ccf_operator.domain.nodes import unresponsive
 from ccf_operator.domain.nodes.liveness import is_reported_running
+from ccf_operator.domain.nodes.machines import is_machine_available
 from ccf_operator.domain.nodes.published_names import describe_missing_record, joiners_without_record
 from ccf_operator.domain.nodes.sidecars import exited_sidecars
 from ccf_operator.domain.nodes.termination import (
     describe_ccf_failure,
     describe_injected_failure,
     failed_injected_container,
-    found_no_room,
 )
 from ccf_operator.domain.nodes.unexpected_answers import as_unusable, overdue_answers, request_of
 from ccf_operator.domain.nodes.unresponsive import REPORTED_AFTER
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.obstacles import kubernetes_events
 from ccf_operator.domain.obstacles.admission import slow_writes
+from ccf_operator.domain.obstacles.full_volumes import full_volumes
 from ccf_operator.domain.obstacles.services import may_be_missing, seconds_unready, service_problems
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.refused_secrets import refused_for_archive, refused_for_nodes
-from ccf_operator.domain.volumes.disk_space import (
-    describe_use,
-    has_started_since_measured,
-    is_measured_without_node,
-    volume_use,
-)
-from ccf_operator.domain.volumes.reuse import unused_volumes
-from ccf_operator.domain.volumes.room import missing_room
 from ccf_operator.model import names
 from ccf_operator.model.allowed_secrets import describe_refused
 
@@ -59,8 +50,6 @@ GRACE_PERIOD = timedelta(seconds=10)
 
 A scheduler that has not yet seen a pod terminate finds no capacity for the next one, and retries within seconds.
 """
-
-_TOO_FULL = "The volume has too little free space (ENOSPC)"
 
 
 def find_obstacles(context: ReadOnlyContext) -> list[Obstacle]:
@@ -224,9 +213,12 @@ def _events(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield the problems with volumes, sandboxes and unbound PVCs that only Kubernetes Events report."""
     for pod in _wanted_pods(context):
         for problem in kubernetes_events.pod_problems(pod, context.observation.events.get(pod.uid, ()), context.now):
-            yield _obstacle(context.now, problem.source, f"Pod {pod.name}", problem.reason, problem.message)
-    for volume in context.status.volumes:
-        claim = context.claim(volume.name)
+            reason, culprit = problem.reason, None
+            if problem.at_attach_limit and is_machine_available(context.observation.machines, pod.machine or ""):
+                reason, culprit = ObstacleReason.ATTACH_LIMIT_REACHED, pod.machine
+            yield _obstacle(context.now, problem.source, f"Pod {pod.name}", reason, problem.message, culprit)
+    for volume in sorted(kubernetes_events.awaited_volumes(context.status, context.observation.pods.values())):
+        claim = context.claim(volume)
         if claim is None:
             continue
         for problem in kubernetes_events.claim_problems(
@@ -334,112 +326,6 @@ def _unexpected_answers(context: ReadOnlyContext) -> Iterator[Obstacle]:
         )
 
 
-def _full_candidates(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """Yield the volumes that lack the disk space for a recovery, until a winner is chosen."""
-    attempt = context.status.attempt
-    for candidate in attempt.candidates if attempt is not None and attempt.winner is None else ():
-        if candidate.missing_bytes is not None:
-            message = f"{_TOO_FULL}. Recovering its ledger needs {candidate.missing_bytes:,} more bytes."
-            yield _too_full(candidate.volume, message, candidate.missing_bytes, context.now)
-
-
-def _full_volumes(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """Yield obstacles for the volumes that are too full for a new node, while the network has too few nodes."""
-    if len(context.status.joined_nodes()) >= context.spec.nodes:
-        return
-    failures = context.status.join_failures
-    if failures is not None and failures.full_volume is not None:
-        message = f"The volume has no space left (ENOSPC). {failures.message}"
-        yield _too_full(failures.full_volume, message, failures.missing_bytes, context.now)
-    for volume in unused_volumes(context):
-        if (missing := missing_room(context, volume)) > 0:
-            message = f"{_TOO_FULL}. A node on it would need {missing:,} more bytes."
-            yield _too_full(volume.name, message, missing, context.now)
-
-
-def _full_backfills(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """Yield the volumes of running nodes that lack the disk space for a backfill."""
-    for record in context.status.live_nodes():
-        if (backfill := record.backfill) is not None and backfill.no_room and record.stop is None:
-            message = f"{_TOO_FULL} to backfill the ledger: {backfill.message}"
-            yield _too_full(record.volume, message, backfill.missing_bytes, context.now)
-
-
-def _too_full(volume: str, message: str, missing_bytes: int | None, now: datetime) -> Obstacle:
-    about = f"PersistentVolumeClaim {volume}"
-    found = _obstacle(now, ObstacleSource.STORAGE, about, ObstacleReason.VOLUME_TOO_FULL, message)
-    return found.model_copy(update={"missing_bytes": missing_bytes})
-
-
-def _nodes_without_space(context: ReadOnlyContext) -> Iterator[Obstacle]:
-    """Yield obstacles for the full volumes of candidates and aborted nodes, and nearly full ones of serving nodes."""
-    full: dict[str, str] = {}
-    for record in context.status.nodes:
-        message = (
-            _describe_failed_staging(context.status.attempt, record)
-            or _describe_failed_write(context.status, record)
-            or _describe_measured_shortage(context, record)
-        )
-        if message is not None:
-            full[record.volume] = message
-    for name, message in sorted(full.items()):
-        about = f"PersistentVolumeClaim {name}"
-        yield _obstacle(context.now, ObstacleSource.STORAGE, about, ObstacleReason.VOLUME_FULL, message)
-
-
-def _describe_failed_staging(attempt: Attempt | None, record: NodeRecord) -> str | None:
-    """Describe a candidate that found no space and did not report how much it lacks, or return None."""
-    if attempt is None or attempt.winner is not None or record.ended is None:
-        return None
-    is_unmeasured = any(one.node == record.name and one.missing_bytes is None for one in attempt.candidates)
-    if is_unmeasured and found_no_room(record.ended):
-        return f"Node {record.name} found no space left on the volume (ENOSPC)."
-    return None
-
-
-def _describe_failed_write(status: NetworkStatus, record: NodeRecord) -> str | None:
-    """Describe a node that could not write its ledger, or return None. A later measurement replaces this guess."""
-    volume = status.volume(record.volume)
-    if volume is not None and is_measured_without_node(volume):
-        return None
-    if _is_in_configuration(status, record) and _has_failed_to_write(status.attempt, record):
-        return f"Node {record.name} could not write its ledger. The volume is probably full (ENOSPC)."
-    return None
-
-
-def _describe_measured_shortage(context: ReadOnlyContext, record: NodeRecord) -> str | None:
-    """Describe a serving or aborted node whose volume was measured as nearly full, or return None."""
-    volume = context.status.volume(record.volume)
-    if volume is None:
-        return None
-    use = volume_use(context, volume)
-    if use is None or not use.is_nearly_full or has_started_since_measured(record, volume):
-        return None
-    if record.ended is None:
-        return f"The volume will soon be full (ENOSPC). {describe_use(use)}" if record.serving else None
-    if describe_ccf_failure(record.ended) is None or not _is_in_configuration(context.status, record):
-        return None
-    if is_measured_without_node(volume):
-        message = f"Node {record.name} aborted, and the volume is out of disk space or inodes (ENOSPC)."
-    else:
-        message = f"Node {record.name} aborted, probably on a full volume (ENOSPC). This was measured earlier."
-    return f"{message} {describe_use(use)}"
-
-
-def _is_in_configuration(status: NetworkStatus, record: NodeRecord) -> bool:
-    return status.configuration is not None and record.node_id in status.configuration.nodes
-
-
-def _has_failed_to_write(attempt: Attempt | None, record: NodeRecord) -> bool:
-    """Return whether the last log message of a terminated node suggests a full disk.
-
-    The operator uses this hint only until it has measured the volume. During a recovery, the result is always False,
-    because the `stage` init container measures the volume.
-    """
-    ended = record.ended
-    return attempt is None and ended is not None and suggests_full_disk(ended.message or "")
-
-
 def _other_user(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """Yield an obstacle if `spec.pods.runAsUser` names a user that cannot read the volumes."""
     requested, user = context.observation.requested_user, context.spec.pods.run_as_user
@@ -537,10 +423,7 @@ _SOURCES = (
     _unreachable_stages,
     _services,
     _unexpected_answers,
-    _full_candidates,
-    _full_volumes,
-    _full_backfills,
-    _nodes_without_space,
+    full_volumes,
     _other_user,
     _user_not_assigned,
     _newer_formats,

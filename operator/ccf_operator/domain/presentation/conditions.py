@@ -225,15 +225,18 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
     ),
     ConditionMeaning(
         ConditionType.VOLUME_FILLING,
-        "The volume of a serving node has less than 20% free space. The message explains how to "
-        "[expand the volumes](../operate/expand-volumes.md). Unknown means that a volume has not been measured yet. "
-        "The operator measures a volume when it verifies its ledger.",
+        "The volume of a serving node has less than 20% free space. `SizeTooSmall` means that a new volume of "
+        "`spec.storage.size` would have less. The operator measures a volume when it verifies its ledger. Unknown "
+        "means that a volume has not been measured yet, or that its scrubs fail or are overdue. See the "
+        "[runbook](../runbooks/volume-filling.md).",
         _code_list(*FillingReason),
     ),
     ConditionMeaning(
         ConditionType.VOLUMES_EXPANDING,
         "Volumes are expanding to `spec.storage.size`. If Kubernetes refuses the expansion, the condition is False "
-        "with the reason `Refused`. `Oversized` means that PVCs request more than that size.",
+        "with the reason `Refused`. `RemountRequired` means that the expansion finishes only if you "
+        "[replace the nodes](../operate/expand-volumes.md#if-the-expansion-does-not-finish). `Oversized` means that "
+        "PVCs request more than that size.",
         _code_list(*ExpansionReason),
     ),
     ConditionMeaning(

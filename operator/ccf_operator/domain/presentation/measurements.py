@@ -23,6 +23,7 @@ from ccf_operator.domain.presentation.availability import count_missing_nodes, h
 from ccf_operator.domain.presentation.conditions import ConditionType
 from ccf_operator.domain.presentation.durability_summary import DurabilityReason
 from ccf_operator.domain.recovery.data_loss.assessment import tolerated_volume_losses
+from ccf_operator.domain.volumes.measurement_age import unmeasured_volumes
 
 METRICS: Mapping[str, str] = {
     "ccf_network_phase": "Phase of the network. The sample for the current phase is 1",
@@ -60,6 +61,8 @@ METRICS: Mapping[str, str] = {
     "reconcile. The operator rarely reconciles an idle network",
     "ccf_network_members_awaited_since_timestamp_seconds": "Unix time since which the network has waited for its "
     "members to act. Absent if it is not waiting for them",
+    "ccf_network_unmeasured_volumes": "Number of serving nodes' volumes whose free space is unknown, because their "
+    "scrubs fail or are overdue",
     "ccf_volume_capacity_bytes": "Size of a node's or a standby's volume when its ledger was last verified",
     "ccf_volume_available_bytes": "Free space on a node's or a standby's volume when its ledger was last verified",
     "ccf_volume_ledger_bytes": "Size of the committed ledger files on a node's volume",
@@ -111,6 +114,7 @@ def measure(context: ReadOnlyContext) -> Iterator[Sample]:
             since = condition.last_transition_time.timestamp()
             yield Sample("ccf_network_members_awaited_since_timestamp_seconds", since)
     yield from _volumes(status)
+    yield Sample("ccf_network_unmeasured_volumes", len(unmeasured_volumes(context)))
     for use in filter(None, followed_volumes(context).values()):
         yield Sample("ccf_volume_capacity_bytes", use.size, {"persistentvolumeclaim": use.volume})
         yield Sample("ccf_volume_available_bytes", use.free, {"persistentvolumeclaim": use.volume})

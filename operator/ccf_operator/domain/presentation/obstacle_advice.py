@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
-from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource
+from ccf_operator.api.obstacle_status import ExpansionState, Obstacle, ObstacleReason, ObstacleSource
 from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.message import (
     Step,
@@ -65,8 +65,8 @@ LIST_WEBHOOKS = kubectl_command("get", "validatingwebhookconfigurations,mutating
 _POLICIES = kubectl_command("get", "networkpolicy", "-n", "{namespace}")
 _LOGS = _in_namespace("logs", "{name}", "-c", "ccf")
 _GROW = (
-    "Volume {name} needs more disk space (ENOSPC). Raise spec.storage.size. Existing volumes expand if their storage "
-    "class allows it, and new volumes always get the new size."
+    "Volume {name} needs more disk space (ENOSPC). Raise spec.storage.size above the capacity of its PVC. Existing "
+    "volumes expand if their storage class allows it, and new volumes always get the new size."
 )
 _DESCRIBE = _in_namespace("describe", "{kind}", "{name}")
 
@@ -157,8 +157,8 @@ ADVICE: tuple[Advice, ...] = (
         ObstacleReason.EXPANSION_NOT_ALLOWED,
         "The storage class of a PVC does not allow expansion to `spec.storage.size`.",
         "If the storage driver supports expansion, set allowVolumeExpansion: true in the storage class of {name}. "
-        "Otherwise, replace the nodes one at a time, because new volumes get the new size. To list the storage "
-        "classes, run:",
+        "Otherwise, replace the nodes one at a time, because new volumes get the new size. If the service is down, "
+        "enlarge the disk and its file system in the storage system instead. To list the storage classes, run:",
         kubectl_command("get", "storageclass"),
     ),
     Advice(
@@ -404,6 +404,14 @@ ADVICE: tuple[Advice, ...] = (
         kubectl_command("get", "volumeattachments"),
     ),
     Advice(
+        _STORAGE,
+        ObstacleReason.ATTACH_LIMIT_REACHED,
+        "The pod's Kubernetes node is healthy, but the storage driver cannot attach another volume to it.",
+        "Kubernetes node {machine} cannot attach another volume. Cordon it, so that the operator starts the node "
+        "elsewhere:",
+        offers.cordon("{machine}"),
+    ),
+    Advice(
         _KUBELET,
         ObstacleReason.FAILED_CREATE_POD_SANDBOX,
         "The kubelet cannot create the pod's sandbox, because the pod network or the container runtime is failing.",
@@ -421,7 +429,8 @@ ADVICE: tuple[Advice, ...] = (
         _STORAGE,
         ObstacleReason.PROVISIONING_FAILED,
         "The volume cannot be provisioned.",
-        "Correct the storage class or repair its provisioner. To see the storage class, run:",
+        "Correct the storage class, repair its provisioner, or choose another class in spec.storage.storageClassName. "
+        "To see the storage class, run:",
         kubectl_command("describe", "storageclass", "{storageclass}"),
     ),
     Advice(
@@ -615,6 +624,23 @@ _DEFAULT_ADVICE = {
     _NETWORK: Step("Check that NetworkPolicies, DNS and the pod network let the operator's pod reach {object}."),
 }
 
+_WHILE_EXPANDING: Mapping[ExpansionState | None, Step] = {
+    ExpansionState.EXPANDING: Step(
+        "Wait until volume {name} has expanded. If that takes more than a few minutes, check its events:", _DESCRIBE
+    ),
+    ExpansionState.REFUSED: Step("Fix what makes the API server refuse the expansion of volume {name}."),
+    ExpansionState.FAILED: Step(
+        "Fix what makes the expansion of volume {name} fail, such as a quota of the storage system. To see its events, "
+        "run:",
+        _DESCRIBE,
+    ),
+    ExpansionState.REMOUNT_REQUIRED: Step(
+        "Volume {name} grows only when it is mounted again. Replace the nodes one at a time, as the VolumesExpanding "
+        "condition describes."
+    ),
+}
+"""The advice for a full volume whose size was already raised. A second raise would not help, and cannot be undone."""
+
 _ABOUT_IMAGE = (
     ObstacleReason.IMAGE_PULL_BACK_OFF,
     ObstacleReason.ERR_IMAGE_NEVER_PULL,
@@ -644,7 +670,8 @@ def step_for(obstacle: Obstacle, namespace: str) -> Step:
             "node is down and can return, bring it back. Otherwise, provide what the scheduler reports as missing, "
             "or correct spec.pods."
         )
-    template = _BY_KIND.get((obstacle.source, obstacle.reason)) or _DEFAULT_ADVICE[obstacle.source]
+    specific = _WHILE_EXPANDING.get(obstacle.expansion) or _BY_KIND.get((obstacle.source, obstacle.reason))
+    template = specific or _DEFAULT_ADVICE[obstacle.source]
     values = _placeholder_values(obstacle, namespace)
     text, offer = template.text.format(**values), template.offer
     if offer is None:

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import json
+from collections.abc import Sequence
 from enum import StrEnum
 
+from ccf_operator.api.obstacle_status import ExpansionState
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.spec import AccessMode, Storage
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.archive.standby import followed_volumes
-from ccf_operator.domain.cluster.expansion import pending_expansions
+from ccf_operator.domain.cluster.expansion import describe_expansion, expansion_of, pending_expansions
 from ccf_operator.domain.cluster.storage_limits import abandoned_claims, oversized_claims
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation import offers
@@ -19,10 +22,13 @@ from ccf_operator.domain.presentation.message import (
     for_person,
     listed,
 )
+from ccf_operator.domain.presentation.offers import Offer
 from ccf_operator.domain.sentences import join_sentences
-from ccf_operator.domain.volumes.disk_space import describe_use, volumes_in_use
+from ccf_operator.domain.volumes.disk_space import describe_use, known_ledger_bytes, volumes_in_use
+from ccf_operator.domain.volumes.measurement_age import is_current, unmeasured_volumes
+from ccf_operator.domain.volumes.room import size_for_replacements
 from ccf_operator.domain.volumes.scrub_reasons import is_scrubbed
-from ccf_operator.model.quantities import readable_size
+from ccf_operator.model.quantities import readable_size, to_bytes
 
 TRIES_OF_BACKFILL = 3
 """How many times a backfill may fail before the status asks an administrator to act."""
@@ -33,8 +39,10 @@ class FillingReason(StrEnum):
 
     NEARLY_FULL = "NearlyFull"
     FILLING = "Filling"
+    SIZE_TOO_SMALL = "SizeTooSmall"
     ROOM_LEFT = "RoomLeft"
     NOT_MEASURED = "NotMeasured"
+    MEASUREMENT_OUTDATED = "MeasurementOutdated"
 
 
 class ExpansionReason(StrEnum):
@@ -43,6 +51,7 @@ class ExpansionReason(StrEnum):
     EXPANDING = "Expanding"
     REFUSED = "Refused"
     FAILED = "Failed"
+    REMOUNT_REQUIRED = "RemountRequired"
     OVERSIZED = "Oversized"
     NONE = "None"
 
@@ -50,23 +59,55 @@ class ExpansionReason(StrEnum):
 def summarize_filling(context: ReadOnlyContext) -> ConditionState:
     """Return the VolumeFilling condition, which covers the volumes of serving nodes or of a standby."""
     measured = followed_volumes(context) if context.status.is_standby else volumes_in_use(context)
-    filling = [use for use in measured.values() if use is not None and use.is_filling]
-    if filling:
+    # An old measurement still proves that a volume is filling, because a ledger only grows.
+    if filling := [use for use in measured.values() if use is not None and use.is_filling]:
         fullest = sorted(filling, key=lambda use: (use.free / use.size, use.volume))
         reason = FillingReason.NEARLY_FULL if fullest[0].is_nearly_full else FillingReason.FILLING
         problem = join_sentences(*map(describe_use, fullest), "A node terminates when its volume is full.")
-        patch = offers.change_setting(context, '{"spec":{"storage":{"size":"SIZE"}}}')
-        grow = Step(
-            f"To expand the volumes, replace SIZE with a size above {context.spec.storage.size} and run:", patch
-        )
-        return ConditionState(True, reason, str(Message(problem, (grow,))))
+        return ConditionState(True, reason, str(Message(problem, (_expand(context, [it.volume for it in filling]),))))
+    if (size := size_for_replacements(context)) is not None:
+        return _summarize_small_size(context, size)
     if not (is_scrubbed(context.spec.storage) or context.status.is_standby):
         return ConditionState(None, FillingReason.NOT_MEASURED, describe_no_scrubbing(context.spec.storage))
-    unknown = [volume for volume, use in measured.items() if use is None]
+    if outdated := unmeasured_volumes(context):
+        message = (
+            f"The free space on {listed('volume', outdated)} is unknown, because scrubs fail or are overdue. See the "
+            "LedgersIntact condition and status.obstacles."
+        )
+        return ConditionState(None, FillingReason.MEASUREMENT_OUTDATED, message)
+    unknown = [volume for volume, use in measured.items() if use is None or _has_old_check(context, volume)]
     if unknown or not measured:
         message = f"The operator has not measured {listed('volume', unknown)} yet." if unknown else ""
         return ConditionState(None, FillingReason.NOT_MEASURED, message)
     return ConditionState(False, FillingReason.ROOM_LEFT, "")
+
+
+def _has_old_check(context: ReadOnlyContext, name: str) -> bool:
+    """Return whether a reused volume has only an outdated measurement from before its node."""
+    volume = context.status.volume(name) if not context.status.is_standby else None
+    return volume is not None and volume.check is not None and not is_current(context, volume.check)
+
+
+def _expand(context: ReadOnlyContext, volumes: Sequence[str]) -> Step:
+    """Advise a size that expands all of these volumes, unless they are already expanding."""
+    if all(expansion_of(context, volume) for volume in volumes):
+        return Step("The size was already raised. See the VolumesExpanding condition.")
+    capacities = (claim.capacity for volume in volumes if (claim := context.claim(volume)) is not None)
+    largest = max((context.spec.storage.size, *capacities), key=lambda size: to_bytes(size) or 0)
+    return Step(f"To expand the volumes, replace SIZE with a size above {largest} and run:", _set_size(context, "SIZE"))
+
+
+def _set_size(context: ReadOnlyContext, size: str) -> Offer:
+    return offers.change_setting(context, json.dumps({"spec": {"storage": {"size": size}}}, separators=(",", ":")))
+
+
+def _summarize_small_size(context: ReadOnlyContext, size: str) -> ConditionState:
+    problem = (
+        f"The ledger has {readable_size(known_ledger_bytes(context.status))}, but a new PVC requests only "
+        f"{context.spec.storage.size}. The replacement of a node may not have enough disk space."
+    )
+    step = Step("To give new PVCs the size of the existing ones, run:", _set_size(context, size))
+    return ConditionState(True, FillingReason.SIZE_TOO_SMALL, str(Message(problem, (step,))))
 
 
 def describe_no_scrubbing(storage: Storage) -> str:
@@ -123,19 +164,27 @@ def summarize_expansion(context: ReadOnlyContext) -> ConditionState:
     pending = pending_expansions(context)
     if not pending:
         return _summarize_oversized(context)
-    size = context.spec.storage.size
-    for one in pending:
-        if one.refusal is not None and not one.refusal.passing:
-            message = (
-                f"Kubernetes refused to expand PVC {one.volume} from {one.capacity} to {size}: {one.refusal.message}"
+    first = min(pending, key=lambda one: list(ExpansionState).index(one.state))
+    problem = describe_expansion(first, f"PVC {first.volume}")
+    match first.state:
+        case ExpansionState.REFUSED:
+            return ConditionState(False, ExpansionReason.REFUSED, problem)
+        case ExpansionState.FAILED:
+            return ConditionState(True, ExpansionReason.FAILED, problem)
+        case ExpansionState.REMOUNT_REQUIRED:
+            message = Message(problem, (_remount(context, first.volume),))
+            return ConditionState(True, ExpansionReason.REMOUNT_REQUIRED, str(message))
+        case _:
+            growing = listed("PVC", [f"{one.volume} ({one.capacity})" for one in pending])
+            return ConditionState(
+                True, ExpansionReason.EXPANDING, f"Kubernetes is expanding {growing} to {first.size}."
             )
-            return ConditionState(False, ExpansionReason.REFUSED, message)
-    for one in pending:
-        if one.problem is not None:
-            message = f"The expansion of PVC {one.volume} to {size} has failed: {one.problem}"
-            return ConditionState(True, ExpansionReason.FAILED, message)
-    growing = listed("PVC", [f"{one.volume} ({one.capacity})" for one in pending])
-    return ConditionState(True, ExpansionReason.EXPANDING, f"Kubernetes is expanding {growing} to {size}.")
+
+
+def _remount(context: ReadOnlyContext, volume: str) -> Step:
+    node = next(record.name for record in context.status.current_nodes() if record.volume == volume)
+    text = "Replace the nodes one at a time, and do not delete their pods. To replace the next one, run:"
+    return Step(text, offers.replace_node(context, node))
 
 
 def _summarize_oversized(context: ReadOnlyContext) -> ConditionState:

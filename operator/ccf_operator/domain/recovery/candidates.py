@@ -14,21 +14,22 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.cluster.deletions import why_not_readable
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import CreateNode, DeletePod, ReleasePod, UngatePod
-from ccf_operator.domain.nodes.pod_progress import may_have_started
-from ccf_operator.domain.nodes.termination import describe_ccf_failure, failed_to_start
+from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.nodes.unresponsive import describe_unresponsive, is_unresponsive
-from ccf_operator.domain.observation import PodView, RefusedEffect
-from ccf_operator.domain.recovery.fencing import TRIES, has_exhausted_tries
+from ccf_operator.domain.observation import RefusedEffect
+from ccf_operator.domain.recovery.fencing import has_exhausted_tries
 from ccf_operator.domain.recovery.results import Judgement
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.spec_digests import pod_spec_digest
-from ccf_operator.model.backoff import Backoff
 
 RETRY_AFTER = timedelta(seconds=15)
 """The delay before a candidate's second try. The third waits twice as long, and so on."""
 
-EXHAUSTED_BACKOFF = Backoff(timedelta(minutes=5), timedelta(hours=1))
-"""The delay between the tries that follow the first `TRIES`. The other candidates do not wait for these tries."""
+EXHAUSTED_DELAY = timedelta(minutes=4)
+"""The delay between the tries that follow the first `TRIES`. The other candidates do not wait for these tries.
+
+It does not grow, because only a try shows that a disk or a host was repaired, and the service is down until then.
+"""
 
 REFUSED_FOR = timedelta(seconds=10)
 """How long a candidate's pod must be refused before the attempt can continue without it."""
@@ -91,16 +92,6 @@ def why_never_schedulable(context: ReadOnlyContext, candidate: Candidate, record
     return None if placed or record.ended is not None else why_not_readable(context, candidate.volume)
 
 
-def count_try(candidate: Candidate, record: NodeRecord, pod: PodView | None) -> int:
-    """Return a candidate's number of tries after its node `record` has failed.
-
-    A pod that could not start counts only up to `TRIES`, so the delay stays at the start of `EXHAUSTED_BACKOFF`. Such a
-    try is cheap, and nothing else shows when its cause is gone.
-    """
-    is_unstarted = failed_to_start(record.ended) if record.ended is not None else not may_have_started(record, pod)
-    return min(candidate.tries + 1, TRIES) if is_unstarted else candidate.tries + 1
-
-
 def retry_delay(candidate: Candidate, *, immediately: bool) -> timedelta:
     """Return the delay before a candidate's next try.
 
@@ -109,7 +100,7 @@ def retry_delay(candidate: Candidate, *, immediately: bool) -> timedelta:
     is full.
     """
     if has_exhausted_tries(candidate):
-        return EXHAUSTED_BACKOFF.delay(candidate.tries - TRIES + 1)
+        return EXHAUSTED_DELAY
     return timedelta() if immediately else candidate.tries * RETRY_AFTER
 
 

@@ -13,14 +13,13 @@ from ccf_operator.api.node_status import NodeRecord, StopReason
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.nodes.active_writers import active_writers, describe_writer, found_active_writer
+from ccf_operator.domain.nodes.futile_starts import why_start_is_futile
 from ccf_operator.domain.nodes.image_refusals import may_start_candidate
 from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec
 from ccf_operator.domain.nodes.pod_progress import (
     PROGRESS_INTERVAL,
-    START_INTERRUPTED,
     describe_state,
     has_waited_too_long,
-    was_start_interrupted,
 )
 from ccf_operator.domain.nodes.unreported import unreported_end
 from ccf_operator.domain.observation import PodView, RefusedEffect
@@ -99,8 +98,8 @@ def gather_result(draft: Draft, candidate: Candidate, record: NodeRecord) -> Non
         record_result(draft, candidate, found)
         if found.again:
             _retry_later(draft, candidate, record, immediately=found.aborted)
-    elif was_start_interrupted(record, draft.pod(record)):
-        record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, START_INTERRUPTED))
+    elif (why := why_start_is_futile(draft, record)) is not None:
+        record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, why))
         _retry_later(draft, candidate, record, immediately=True, why=StopReason.NOT_STARTED)
     elif has_waited_too_long(record, draft.spec.recovery, draft.now):
         # A pod that never starts shows nothing about the ledger, so it does not count as a try. The next node gets
@@ -215,7 +214,7 @@ def _retry_later(
     why: StopReason = StopReason.ENDED,
 ) -> None:
     """Stop a node that failed for a reason other than its ledger, and schedule the next try."""
-    candidate.tries = candidates.count_try(candidate, record, draft.pod(record))
+    candidate.tries += 1
     delay = candidates.retry_delay(candidate, immediately=immediately)
     candidate_changes.detach_node(candidate, retry_at=draft.now + delay)
     draft.stop_node(record, why)

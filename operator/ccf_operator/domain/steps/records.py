@@ -6,7 +6,6 @@ from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.domain.archive.standby import archived_versions
 from ccf_operator.domain.cluster.claims import bound_volume, claims_put_back, retained_since, why_not_accepted
 from ccf_operator.domain.cluster.deletions import Deletion, deletion_events
-from ccf_operator.domain.cluster.expansion import grown_volumes
 from ccf_operator.domain.cluster.newer_formats import updated_newer_layout
 from ccf_operator.domain.cluster.storage_limits import storage_status
 from ccf_operator.domain.draft import Draft
@@ -23,8 +22,8 @@ from ccf_operator.domain.pending_events import Event, publication, still_pending
 from ccf_operator.domain.placement.topology import domain_of
 from ccf_operator.domain.protection.write_check import updated_write_check
 from ccf_operator.domain.rollout.fallback import fallback_events, find_fallback
-from ccf_operator.domain.spec_digests import storage_digest
 from ccf_operator.domain.steps import corrections, node_records
+from ccf_operator.domain.steps.volume_settings import update_volume_settings
 from ccf_operator.domain.volumes.disk_space import updated_room
 from ccf_operator.domain.volumes.dropped import updated_kept_generations
 from ccf_operator.domain.volumes.redundancy import updated_continuation
@@ -51,11 +50,7 @@ def update_node_and_claim_records(draft: Draft) -> None:
         record.backfill = backfill
         record.write_check = updated_write_check(draft, record)
     status.storage = storage_status(draft)
-    for volume in grown_volumes(draft):
-        volume.storage = storage_digest(draft.spec)
-    for volume in status.volumes:
-        if volume.storage_class is None:
-            volume.storage_class = draft.spec.storage.storage_class_name or ""
+    update_volume_settings(draft)
 
 
 def update_records(draft: Draft) -> None:

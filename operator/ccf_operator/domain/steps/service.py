@@ -9,6 +9,7 @@ from ccf_operator.domain.membership.first_node import identified_service
 from ccf_operator.domain.membership.joiner_planning import service_joiners
 from ccf_operator.domain.membership.known_to_primary import following_nodes, may_serve
 from ccf_operator.domain.membership.volume_user import volume_user
+from ccf_operator.domain.obstacles.kubernetes_events import why_pods_are_stuck
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.quorum.absence import updated_absence
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
@@ -90,7 +91,7 @@ def update_serving(draft: Draft, service: ServiceView) -> None:
 def update_ledger_checks(draft: Draft) -> None:
     """Record the results of ledger checks on the volumes."""
     before = damaged_volumes(draft.status) | damaged_spare_volumes(draft)
-    for volume, check in new_ledger_checks(draft):
+    for volume, check in new_ledger_checks(draft, why_pods_are_stuck(draft.observation)):
         volume.check = check
     for volume, removed, event in removed_generations(draft):
         volume.removed = removed

@@ -8,8 +8,9 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import found_no_room
-from ccf_operator.domain.volumes.disk_space import has_grown_since, known_ledger_bytes, last_measurement
+from ccf_operator.domain.volumes.disk_space import VolumeUse, has_grown_since, known_ledger_bytes, last_measurement
 from ccf_operator.domain.volumes.snapshots import least_snapshot
+from ccf_operator.model.quantities import to_bytes
 
 REMEMBERED = timedelta(hours=1)
 """How long the operator avoids a volume that was too full, counted from the termination of its node."""
@@ -27,7 +28,9 @@ def missing_room(context: ReadOnlyContext, volume: VolumeRecord) -> int:
         or not _is_measurement_recent(context.status, volume, measured.at, context.now)
     ):
         return 0
-    if has_grown_since(context, volume, measured):
+    claim = context.claim(volume.name)
+    grows_when_mounted = claim is not None and claim.pending_resize is not None
+    if grows_when_mounted or has_grown_since(context, volume, measured):
         return 0
     ledger = known_ledger_bytes(context.status)
     damaged = volume.check is not None and volume.check.damage is not None
@@ -58,6 +61,16 @@ def _is_measurement_recent(status: NetworkStatus, volume: VolumeRecord, measured
 def lacks_room(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
     """Return whether a new node would run out of disk space on this volume."""
     return missing_room(context, volume) > 0
+
+
+def size_for_replacements(context: ReadOnlyContext) -> str | None:
+    """Return the size that the spec needs if only the larger PVCs in use have enough space for the ledger, or None."""
+    wanted = to_bytes(context.spec.storage.size)
+    if not wanted or not VolumeUse("new", wanted - known_ledger_bytes(context.status), wanted).is_filling:
+        return None
+    claims = (context.claim(record.volume) for record in context.status.current_nodes())
+    sizes = {to_bytes(claim.capacity) or 0: claim.capacity for claim in claims if claim is not None}
+    return next((sizes[size] for size in sorted(sizes) if size > wanted), None)
 
 
 def refused_for_room_at(status: NetworkStatus, volume: VolumeRecord) -> datetime | None:

@@ -13,7 +13,7 @@ from ccf_operator.contract.scrub_report import MAX_REMOVED, ScrubReport, parse_r
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.helper_pods.lifecycle import own_pod, own_pods
-from ccf_operator.domain.helper_pods.outcome import Outcome, State, classify, describe_exit
+from ccf_operator.domain.helper_pods.outcome import Outcome, State, classify, describe_exit, waiting_cause
 from ccf_operator.domain.helper_pods.policy import Kind, kind_of
 from ccf_operator.domain.nodes.ledger_sources import check_of, present_check
 from ccf_operator.domain.observation import PodView
@@ -26,20 +26,24 @@ from ccf_operator.domain.volumes.ledgers import spare_volumes
 from ccf_operator.model import names
 from ccf_operator.model.clock_skew import SCRUB_SKEW
 from ccf_operator.model.quantities import to_bytes
+from ccf_operator.model.text import printable_line
 from ccf_operator.model.txid import TxID
 
 ASSUMED_DURATION = timedelta(minutes=1)
 """The duration of a scrub that ended early at an unknown time. It must be less than `SCRUB_SKEW`."""
 
 
-def new_ledger_checks(context: ReadOnlyContext) -> Iterator[tuple[VolumeRecord, LedgerCheck]]:
+def new_ledger_checks(
+    context: ReadOnlyContext, why_stuck: Mapping[str, str]
+) -> Iterator[tuple[VolumeRecord, LedgerCheck]]:
     """Yield each volume with its updated check, from finished scrubbers and from backup copiers that found damage.
 
     The caller must store each check in the status before it takes the next, because a later check can build on an
-    earlier one for the same volume.
+    earlier one for the same volume. `why_stuck` has, by pod name, the Event that explains why a pod does not start.
     """
     for volume, generation, pod in _scrubbed_volumes(context):
-        if volume is not None and (check := _check_from_scrubber(context, volume, generation, pod)) is not None:
+        event = why_stuck.get(pod.name)
+        if volume is not None and (check := _check_from_scrubber(context, volume, generation, pod, event)) is not None:
             yield volume, check
     for record, at, damage in _damage_found_by_copiers(context):
         if (volume := context.status.volume(record.volume)) is not None:
@@ -58,7 +62,7 @@ def _scrubbed_volumes(context: ReadOnlyContext) -> list[tuple[VolumeRecord | Non
 
 
 def _check_from_scrubber(
-    context: ReadOnlyContext, volume: VolumeRecord, generation: int, pod: PodView
+    context: ReadOnlyContext, volume: VolumeRecord, generation: int, pod: PodView, event: str | None
 ) -> LedgerCheck | None:
     """Return the check of a finished scrubber, unless the status already has it."""
     if pod.deleting or not (outcome := scrub_outcome(context, pod)).is_over:
@@ -73,8 +77,11 @@ def _check_from_scrubber(
     if report is None and was_interrupted(context, pod, outcome):
         known = check_of(volume, generation) or LedgerCheck(at=at, generation=generation)
         check = known.model_copy(update={"at": at, "interruptions": (known.interruptions or 0) + 1})
+    elif report is None:
+        known = check_of(volume, generation) or LedgerCheck(at=at, generation=generation)
+        check = _failed_check(known, pod, event, at)
     else:
-        check = _updated_check(context, volume, generation, pod, report, at)
+        check = _updated_check(context, volume, generation, report, at)
     if kind_of(pod) is Kind.SPARE_SCRUBBER:
         check = check.model_copy(update={"without_node": True})
     if finished_at is not None and not outcome.is_interrupted:
@@ -163,23 +170,11 @@ def _updated_check(
     context: ReadOnlyContext,
     volume: VolumeRecord,
     generation: int,
-    pod: PodView,
-    report: ScrubReport | None,
+    report: ScrubReport,
     at: datetime,
 ) -> LedgerCheck:
     mark, before = context.status.high_water_mark, check_of(volume, generation)
     committed = mark.tx_id if mark is not None else None
-    if report is None:
-        ended = pod.scanner.terminated
-        overdue = f"The scrubber pod did not {'finish in time' if pod.scanner.running else 'start'}."
-        problem = describe_exit(ended, 200) if ended is not None else overdue
-        known = before or LedgerCheck(at=at, generation=generation)
-        disk_fails = ended is not None and ended.exit_code == ExitCode.DISK_ERROR
-        failure = ScrubFailure.DISK_ERROR if disk_fails else ScrubFailure.OTHER
-        fails_again = disk_fails and known.failure is ScrubFailure.DISK_ERROR
-        damage = known.damage or (f"The disk failed in two consecutive scrubs: {problem}" if fails_again else None)
-        failed = {"at": at, "problem": problem, "failure": failure, "damage": damage, "interruptions": 0}
-        return known.model_copy(update=failed)
     unread_damage = before.damage if before is not None and not report.whole else None
     earlier = _shrunk_from(before, report)
     remaining = f"its committed files now end at {report.up_to}" if report.up_to else "it now has no committed files"
@@ -203,6 +198,26 @@ def _updated_check(
         size_bytes=report.size_bytes,
         capacity=capacity_of(context, volume),
     )
+
+
+def _failed_check(known: LedgerCheck, pod: PodView, event: str | None, at: datetime) -> LedgerCheck:
+    """Return the check after a scrubber has failed. It keeps the results of the last scrub that worked."""
+    ended = pod.scanner.terminated
+    problem = describe_exit(ended, 200) if ended is not None else _describe_overdue(pod, event)
+    disk_fails = ended is not None and ended.exit_code == ExitCode.DISK_ERROR
+    failure = ScrubFailure.DISK_ERROR if disk_fails else ScrubFailure.OTHER
+    fails_again = disk_fails and known.failure is ScrubFailure.DISK_ERROR
+    damage = known.damage or (f"The disk failed in two consecutive scrubs: {problem}" if fails_again else None)
+    failed = {"at": at, "problem": problem, "failure": failure, "damage": damage, "interruptions": 0}
+    return known.model_copy(update=failed)
+
+
+def _describe_overdue(pod: PodView, event: str | None) -> str:
+    if pod.scanner.running:
+        return "The scrubber pod did not finish in time."
+    if cause := event or waiting_cause(pod):
+        return f"The scrubber pod did not start: {printable_line(cause, 300)}"
+    return "The scrubber pod did not start."
 
 
 def _assumed_end(pod: PodView, outcome: Outcome) -> datetime:

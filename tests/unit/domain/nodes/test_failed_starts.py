@@ -11,7 +11,7 @@ from ccf_operator.domain.helper_pods.policy import POLICIES, Kind
 from ccf_operator.domain.nodes.termination import describe_termination, prove_node_termination
 from ccf_operator.domain.observation import ContainerView, PodView
 from ccf_operator.domain.obstacles.sources import find_obstacles
-from ccf_operator.domain.recovery.candidates import count_try, retry_delay
+from ccf_operator.domain.recovery.candidates import retry_delay
 from ccf_operator.model import labels
 from support.domain import given
 
@@ -34,21 +34,9 @@ def terminated_node(pod: PodView):
     return record
 
 
-@pytest.mark.parametrize(
-    ("pod", "minutes"),
-    [
-        pytest.param(failed_pod(), 5, id="init container before stage"),
-        pytest.param(failed_pod(stage=STAGED), 5, id="init container after stage"),
-        pytest.param(failed_pod(others={}, reason="OutOfcpu"), 5, id="rejected by the kubelet"),
-        pytest.param(failed_pod(stage=given.ended_container(128, "StartError")), 5, id="stage could not start"),
-        pytest.param(failed_pod(stage=given.ended_container(1)), 60, id="stage failed"),
-        pytest.param(failed_pod(stage=STAGED, ccf=given.ended_container()), 60, id="CCF was killed"),
-    ],
-)
-def test_retry_delay_grows_beyond_five_minutes_only_if_stage_or_ccf_failed(pod: PodView, minutes: int) -> None:
-    candidate = given.candidate("a", tries=20)
-    candidate.tries = count_try(candidate, terminated_node(pod), pod)
-    assert retry_delay(candidate, immediately=False) == timedelta(minutes=minutes)
+@pytest.mark.parametrize("tries", [1, 4, 5, 1000])
+def test_candidate_is_retried_within_five_minutes(tries: int) -> None:
+    assert retry_delay(given.candidate("a", tries=tries), immediately=False) < timedelta(minutes=5)
 
 
 @pytest.mark.parametrize("kind", [kind for kind, policy in POLICIES.items() if policy.retry_after is not None])

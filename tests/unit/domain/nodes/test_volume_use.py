@@ -45,6 +45,25 @@ def test_volume_is_reported_as_filling_below_twenty_percent_free_space(
         assert "patch ccf bank" in found.message
 
 
+@pytest.mark.parametrize(
+    ("one", "hours", "reason"),
+    [
+        pytest.param(check(900, problem="did not start"), 0, "MeasurementOutdated", id="failed"),
+        pytest.param(check(None, problem="did not start"), 0, "MeasurementOutdated", id="never worked"),
+        pytest.param(check(100, problem="did not start"), 0, "Filling", id="failed after a warning"),
+        pytest.param(check(900, interruptions=1), 0, "RoomLeft", id="interrupted once"),
+        pytest.param(check(900, interruptions=2), 0, "MeasurementOutdated", id="interrupted twice"),
+        pytest.param(check(900), 48, "RoomLeft", id="one scrub is late"),
+        pytest.param(check(900), 50, "MeasurementOutdated", id="no scrubber is created"),
+        pytest.param(None, 50, "MeasurementOutdated", id="no scrubber was ever created"),
+        pytest.param(check(900, problem="x").model_copy(update={"generation": 7}), 0, "NotMeasured", id="reused"),
+    ],
+)
+def test_free_space_is_promised_only_by_a_current_measurement(one: LedgerCheck | None, hours: int, reason: str) -> None:
+    status_with_one_node = status(record("a", serving=True), volumes=[volume("v-a", check=one)])
+    assert summarize_filling(context(status_with_one_node, after=3600 * hours)).reason == reason
+
+
 def test_measurement_is_ignored_after_the_volume_is_expanded() -> None:
     before = check(10, capacity="10Gi")
     same, grown = network(before, capacity="10Gi"), network(before, capacity="20Gi")

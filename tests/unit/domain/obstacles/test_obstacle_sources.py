@@ -155,6 +155,21 @@ def test_events_are_obstacles_only_for_pending_pods_and_pvcs_of_the_network() ->
     assert obstacle_ids(recorded, pods=pods(), claims=another, events=events) == []
 
 
+def test_events_of_a_pvc_are_no_obstacle_after_its_node_was_stopped() -> None:
+    claims = {"v-a": given.claim("v-a", phase="Pending", volume_name=None)}
+    stopped = given.status(given.record("a", stop="Replaced"), volumes=[given.volume("v-a")])
+    assert obstacle_ids(stopped, claims=claims, events={"uid-v-a": events_with("ProvisioningFailed")}) == []
+
+
+@pytest.mark.parametrize(("is_ready", "expected"), [(True, "AttachLimitReached"), (False, "FailedAttachVolume")])
+def test_attach_limit_is_reported_only_for_a_healthy_host(is_ready: bool, expected: str) -> None:
+    attaching = pods(stage=ContainerView(), ccf=ContainerView(), ip=None, phase="Pending")
+    events = {"uid-a": (EventView("FailedAttachVolume", "limit", given.START, given.START, at_attach_limit=True),)}
+    machines = {"m1": MachineView("m1", "uid-m1", is_ready, "boot", out_of_service=False)}
+    found = obstacle_ids(given.status(given.record("a")), pods=attaching, events=events, machines=machines)
+    assert found == [f"Storage/Pod a/{expected}"]
+
+
 def unresponsive(**fields: Any) -> NetworkStatus:
     words = "connection timed out"
     known = Silence(since=given.at(0), cause=UnresponsiveCause.TIMED_OUT, address="10.0.0.1:8443", words=words)

@@ -1,0 +1,73 @@
+"""A new pod gets no volume, because its PVC is not provisioned or its host attaches no more disks."""
+
+from __future__ import annotations
+
+import pytest
+
+from histories.cloud.volume_steps import host_in, run_for, run_until
+from model.cloud import CloudHistory, CloudKubernetes, production_network
+from model.steps.scenarios import has_winner, names
+
+
+def before_first_node(zones="abca"):
+    history = CloudHistory(3, zones, hostSpread="Required")
+    history.cluster = CloudKubernetes(history.ccf, zones)
+    history.cluster.settings = history.spec.pods
+    return history, lambda: history.status.service.public_key is not None
+
+
+def before_joiner():
+    history = production_network("abca")
+    history.cluster.add_host("b")
+    history.cluster.add_host("b")
+    history.cluster.remove_host(host_in(history, "b"))
+    return history, lambda: history.is_healthy() and history.status.ready_nodes == "3/3"
+
+
+def before_candidates():
+    history = production_network("abcabc")
+    for name in names(history):
+        history.kill(name)
+    return history, lambda: has_winner(history)
+
+
+def before_joiner_on_new_volume():
+    history, is_done = before_joiner()
+    for name in [name for name, claim in history.cluster.claims.items() if claim.machine in history.cluster.removed]:
+        history.lose_claim(name)
+    return history, is_done
+
+
+def reasons(history):
+    return {it.reason for it in history.status.obstacles}
+
+
+@pytest.mark.parametrize("situation", [before_first_node, before_joiner_on_new_volume])
+def test_pending_pvc_is_replaced_only_after_the_default_class_has_changed(situation):
+    history, is_done = situation()
+    history.cluster.default_class = "broken"
+    run_for(history, 120, 10)
+    run_for(history, 3600, 120)
+    pending = [name for name, claim in history.cluster.claims.items() if claim.storage_class == "broken"]
+    assert 1 <= len(pending) <= 2, "a pod can be replaced before its predecessor has released the PVC"
+
+    history.cluster.default_class = "standard"
+    run_until(history, is_done, 120)
+    assert [name for name, claim in history.cluster.claims.items() if claim.storage_class == "broken"] == pending
+    assert "ProvisioningFailed" not in reasons(history)
+
+
+@pytest.mark.parametrize("situation", [before_first_node, before_joiner, before_candidates])
+def test_pod_at_the_attach_limit_moves_after_the_advised_cordon(situation):
+    history, is_done = situation()
+    cluster = history.cluster
+    cluster.storage.hosts_at_limit = set(cluster.hosts())
+    run_until(history, lambda: "AttachLimitReached" in reasons(history), 120, step=5)
+    hosts = [it.culprit for it in history.status.obstacles if it.reason == "AttachLimitReached"]
+    assert f"kubectl cordon {hosts[0]}" in history.status.next_step
+    assert "taint" not in history.status.next_step
+
+    cluster.storage.hosts_at_limit = {pod.machine for pod in cluster.pods.values() if pod.mount_failure}
+    for host in cluster.storage.hosts_at_limit:
+        cluster.machines[host].cordoned = True
+    run_until(history, is_done, 100, step=5)

@@ -31,8 +31,9 @@ def count_present_files(claim: Claim, plan: LedgerHistory, wanted: Log, ledger: 
     either. Both follow a joiner that stopped before its generation replaced the volume's earlier ledger: the next
     joiner ignores what that one replicated, and starts again if that one received the files of a discarded service.
     """
-    unconfirmed = {number for number in claim.histories if plan.lineage and number > max(plan.lineage)}
-    if not all(_is_same_branch(claim.histories[number], ledger) for number in unconfirmed):
+    of_joiners = (number for number, ancestors in claim.lineages.items() if not ancestors)
+    unconfirmed = {number for number in (*claim.histories, *of_joiners) if plan.lineage and number > max(plan.lineage)}
+    if not all(_is_same_branch(claim.histories.get(number, []), ledger) for number in unconfirmed):
         return 0
     lineages = ([*ancestors, number] for number, ancestors in claim.lineages.items() if number not in unconfirmed)
     written = (_committed_files(claim, lineage) for lineage in lineages if has_opened(_ledger(claim, lineage)))

@@ -5,6 +5,8 @@ from __future__ import annotations
 from datetime import timedelta
 
 from ccf_operator.api.reasons import Reason
+from ccf_operator.model.quantities import to_bytes
+from histories.cloud.volume_steps import give_disks_a_size, set_size
 from histories.service.events import Event, apply_events
 from histories.service.power_events import UNSYNCED
 from model.admission import Policy
@@ -115,6 +117,26 @@ def _make_spare_read_only(history, pick, how):
     spares = [it.name for it in history.status.volumes if it.name in history.cluster.claims.keys() - used]
     if spares and history.is_healthy():
         history.cluster.claims[spares[-1 - pick % min(2, len(spares))]].is_read_only = True
+
+
+def _outgrow_volumes(history, pick, how):
+    """Up to three volumes fill, and an administrator raises the size. Some clouds refuse that, or need a remount."""
+    cluster = history.cluster
+    give_disks_a_size(history, history.spec.storage.size)
+    for pod in history.processes()[: pick % 4]:
+        cluster.fill(pod.volume)
+    cluster.storage.expands_online = how % 2 == 0
+    cluster.storage.expansion_error = "The disk was modified too recently." if how >= 6 else None
+    set_size(history, f"{2 * to_bytes(history.spec.storage.size) >> 30}Gi")
+
+
+def _reach_attach_limit(history, pick, how):
+    """A host attaches no more disks, while a node needs a successor. In half of the variants, it is then cordoned."""
+    host = _host(history, pick)
+    history.cluster.storage.hosts_at_limit.add(host)
+    _replace_nodes(history, pick, 0)
+    _wait(history, pick, how)
+    history.cluster.machines[host].cordoned |= how % 2 == 1
 
 
 def _hide_exit(history, pick, how):
@@ -248,6 +270,8 @@ CLOUD = {
     "replace nodes": _replace_nodes,
     "stranded disk": _strand_disk,
     "read-only spare": _make_spare_read_only,
+    "outgrown volumes": _outgrow_volumes,
+    "attach limit": _reach_attach_limit,
     "unreported exit": _hide_exit,
     "late primary": _outlive_quorum,
 }

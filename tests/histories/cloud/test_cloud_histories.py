@@ -61,6 +61,13 @@ def test_cancelled_candidate_that_is_created_after_its_successor_reads_nothing()
     recovers_when_repaired(old_network(Setup(leftovers=2)), events)
 
 
+def test_joiner_need_not_reuse_what_a_fenced_joiner_without_a_snapshot_replicated():
+    history = old_network(Setup(leftovers=7, zones="abca", retention="KeepLineages"))
+    events = event_sequence(("attach limit", 1, 0), ("reboot during recovery", 17, 4), ("unschedulable spec", 26, 1))
+    loses_only_what_was_approved(history, events)
+    assert history.is_healthy()
+
+
 @cache
 def _with_dropped_transactions():
     """Return a network whose nodes have reused the only volumes with transactions that a recovery dropped."""

@@ -32,9 +32,6 @@ OUT_OF_MEMORY = "OOMKilled"
 _COULD_NOT_START = frozenset({"StartError", "ContainerCannotRun"})
 """The reasons that container runtimes report when they cannot start the process, for example for a missing command."""
 
-_START_ERROR_EXIT_CODE = 128
-"""The exit code that comes with those reasons. A recorded failure of `stage` keeps only the code."""
-
 _CLAIMED = frozenset({ExitCode.CLAIMED, ExitCode.OUTDATED})
 """The exit codes of `stage` for a generation that a node has already used, or that is not the newest on the volume.
 
@@ -170,12 +167,6 @@ def describe_termination(ended: Ended) -> str:
     if ended.disruption is not None:
         parts.append(ended.disruption)
     return ", ".join(parts)
-
-
-def failed_to_start(ended: Ended) -> bool:
-    """Return whether a pod failed for a reason outside `stage` and CCF, such as an injected init container."""
-    has_stage_failed = ended.never_ran is NeverRan.STAGE_FAILED and ended.exit_code != _START_ERROR_EXIT_CODE
-    return ended.evidence is TerminationEvidence.NEVER_STARTED and not has_stage_failed
 
 
 def found_no_room(ended: Ended) -> bool:

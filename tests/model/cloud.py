@@ -383,7 +383,8 @@ class CloudHistory(ZonedHistory, ScrubbedHistory):
 
     def observe(self, between=lambda: None):
         progress, events = self.cluster.copy_progress(), self.cluster.attach_events()
-        return replace(super().observe(between), read=progress, events=events)
+        observation = super().observe(between)
+        return replace(observation, read=progress, events=events | observation.events)
 
     def _do(self, plan, observation, stop_after):
         self.vote_timer.check(self)

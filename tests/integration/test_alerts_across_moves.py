@@ -75,7 +75,7 @@ CAUSES = {
     "CCFServiceUnavailable": condition("ServicesReady", "false", 10 * MINUTE),
     "CCFCertificatesExpiring": condition("CertificatesExpiring", "true", 60 * MINUTE),
     "CCFVolumeFilling": condition("VolumeFilling", "true", 5 * MINUTE),
-    "CCFVolumeNotMeasured": Cause({"ccf_network_unmeasured_volumes{}": (0, 1)}, 120 * MINUTE),
+    "CCFVolumeNotMeasured": Cause({"ccf_network_unmeasured_volumes{}": (0, 1)}, 120 * MINUTE, {"job": "operator"}),
     "CCFLedgerDamaged": condition("LedgersIntact", "false", 0),
     "CCFLedgerNotSynced": state("ccf_network_durability", MINUTE, reason="SyncFailing"),
     "CCFDiskSlow": state("ccf_network_durability", 15 * MINUTE, reason="SlowDisk"),

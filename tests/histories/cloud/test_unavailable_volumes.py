@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from histories.cloud.volume_steps import host_in, run_for, run_until
+from histories.cloud.volume_steps import host_in, lose_host, run_for, run_until
 from model.cloud import CloudHistory, CloudKubernetes, production_network
 from model.steps.scenarios import has_winner, names
 
@@ -20,7 +20,7 @@ def before_joiner():
     history = production_network("abca")
     history.cluster.add_host("b")
     history.cluster.add_host("b")
-    history.cluster.remove_host(host_in(history, "b"))
+    lose_host(history, host_in(history, "b"))
     return history, lambda: history.is_healthy() and history.status.ready_nodes == "3/3"
 
 
@@ -33,7 +33,8 @@ def before_candidates():
 
 def before_joiner_on_new_volume():
     history, is_done = before_joiner()
-    for name in [name for name, claim in history.cluster.claims.items() if claim.machine in history.cluster.removed]:
+    cluster = history.cluster
+    for name in [name for name, claim in cluster.claims.items() if not cluster.machines[claim.machine].on]:
         history.lose_claim(name)
     return history, is_done
 

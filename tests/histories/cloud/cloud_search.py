@@ -151,6 +151,8 @@ def recovers_when_repaired(history, sequence):
 def loses_only_what_was_approved(history, sequence):
     apply_cloud_events(history, sequence)
     repair(history, rounds=8, decides=True)
+    if history.status.attempt is not None and not history.status.next_step:
+        repair(history, rounds=3, decides=True)  # The last decision has only just let the recovery continue.
     if history.leader() is not None and history.status.attempt is None and history.status.outdated is None:
         history.check_nothing_is_lost()
     else:

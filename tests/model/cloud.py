@@ -8,12 +8,13 @@ from collections import Counter
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import cache
+from hashlib import sha256
 
 from ccf_operator.api.node_status import Command
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.contract.scrub_report import dump_report, parse_report
 from ccf_operator.domain.effects import ScrubVolume
-from ccf_operator.domain.observation import ContainerView, EventView, ReadProgress
+from ccf_operator.domain.observation import ContainerView, CSIVolume, EventView, ReadProgress
 from ccf_operator.model import labels
 from ccf_operator.model.names import scrubber
 from model.ccf_model import Generation, Log, digest
@@ -25,6 +26,7 @@ from model.steps.scenarios import has_winner, names
 from model.zones import PREFERRED, ZonedHistory, ZonedKubernetes
 
 _KILLED_BY_REBOOT = 255
+_DRIVER = "disks.example.com"
 _UNSYNCED = 2
 _REPLICATED = 3
 """How many of the newest committed entries a joiner gets from CCF, because they follow the last snapshot."""
@@ -40,6 +42,7 @@ class Attachment:
     """When the disk becomes free, unless a pod on the same host needs it before then."""
     abandoned_at: datetime | None = None
     """When the Node was deleted, if its kubelet still had the disk mounted."""
+    is_deleted: bool = False
 
 
 @dataclass
@@ -236,6 +239,8 @@ class CloudKubernetes(ZonedKubernetes):
         host = self.machines[attachment.host]
         if host.exists:
             attachment.abandoned_at = None
+        if attachment.is_deleted:
+            return False
         if attachment.abandoned_at is not None:
             timeout = self.force_detach_time
             return not host.forgets_pods or timeout is None or self._now - attachment.abandoned_at < timeout
@@ -325,6 +330,17 @@ class CloudKubernetes(ZonedKubernetes):
         if self._is_copying(pod):
             return replace(view, stage=ContainerView(running=True))
         return view if _has_started(pod) or self._is_mounted(pod) else replace(view, ip=None)
+
+    def volume_views(self):
+        views = super().volume_views()
+        return {name: replace(view, csi=CSIVolume(_DRIVER, f"disk-of-{name}")) for name, view in views.items()}
+
+    def delete_attachment(self, name):
+        """Delete a VolumeAttachment, so that the driver detaches its disk."""
+        for volume, attachment in list(self.attachments.items()):
+            identity = f"disk-of-{self.claims[volume].volume}{_DRIVER}{attachment.host}"
+            if name == f"csi-{sha256(identity.encode()).hexdigest()}":
+                attachment.is_deleted = True
 
     def attach_events(self):
         """Return the Events of the pods that wait for a disk which another host has, by pod UID."""

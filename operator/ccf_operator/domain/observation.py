@@ -320,6 +320,14 @@ class KubeServiceView:
 
 
 @dataclass(frozen=True)
+class CSIVolume:
+    """How a storage driver identifies a disk."""
+
+    driver: str
+    handle: str
+
+
+@dataclass(frozen=True)
 class PersistentVolumeView:
     """One PersistentVolume.
 
@@ -338,6 +346,7 @@ class PersistentVolumeView:
     access_modes: tuple[str, ...] = ()
     affinity: tuple[Mapping[str, frozenset[str]], ...] | None = None
     """The label values that each term of its node affinity accepts, or None if it has no node affinity."""
+    csi: CSIVolume | None = None
 
 
 @dataclass(frozen=True)

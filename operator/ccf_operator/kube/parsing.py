@@ -24,6 +24,7 @@ from ccf_operator.domain.observation import (
     FINAL_PHASES,
     ClaimView,
     ContainerView,
+    CSIVolume,
     DecisionView,
     EventView,
     KubeServiceView,
@@ -443,6 +444,7 @@ def persistent_volume_view(raw: Mapping[str, Any]) -> PersistentVolumeView:
         capacity=(spec.get("capacity") or {}).get("storage") or "",
         access_modes=tuple(spec.get("accessModes") or ()),
         affinity=_volume_affinity(spec),
+        csi=CSIVolume(csi["driver"], csi["volumeHandle"]) if (csi := spec.get("csi")) else None,
     )
 
 

@@ -24,7 +24,13 @@ from histories.cloud.cloud_events import (
     outlast_start_deadlines,
     repair,
 )
-from histories.cloud.deleted_nodes import ASSERTED, approve_in_advance, delete_majority, write_until_the_choice
+from histories.cloud.deleted_nodes import (
+    ASSERTED,
+    approve_in_advance,
+    delete_majority,
+    release_disks_as_advised,
+    write_until_the_choice,
+)
 from histories.seeded_search import search_seeds, shrink
 from histories.service.events import EVENT_HANDLERS, HARMLESS, Event
 from histories.service.power_events import DISASTERS
@@ -258,6 +264,9 @@ def survives_deleted_nodes(history, sequence):
         run_for(history, 15 * event.pick, pause=60)
         history.write()
         apply_cloud_events(history, [event])
+    if deletion.how % 3 == 1:
+        run_for(history, 90, pause=15)
+        history.counts["deleted VolumeAttachment"] += release_disks_as_advised(history)
     write_until_the_choice(history)
     committed = dict(history.committed)
     if not later_faults and history.cluster.pods_per_host > 1:

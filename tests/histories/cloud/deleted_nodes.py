@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from ccf_operator.api.reasons import Reason
 from histories.cloud.volume_steps import run_for
 from histories.service.power_events import UNSYNCED
@@ -44,6 +46,14 @@ def delete_majority(history, pick, how):
     for number, host in enumerate(hosts):
         fault = delete_vms if pick >> number & 1 else delete_nodes_of_running_hosts
         fault(history, [host])
+
+
+def release_disks_as_advised(history):
+    """Run the commands in the next step that delete VolumeAttachments. Return how many there were."""
+    names = re.findall(r"^kubectl delete volumeattachment (\S+)", history.status.next_step, re.MULTILINE)
+    for name in names:
+        history.cluster.delete_attachment(name)
+    return len(names)
 
 
 def has_chosen_or_asks(history):

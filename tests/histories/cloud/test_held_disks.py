@@ -9,7 +9,13 @@ import pytest
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.domain.presentation.consequences import WAIT
-from histories.cloud.deleted_nodes import ASSERTED, approve_in_advance, delete_vms, majority_hosts
+from histories.cloud.deleted_nodes import (
+    ASSERTED,
+    approve_in_advance,
+    delete_vms,
+    majority_hosts,
+    release_disks_as_advised,
+)
 from histories.cloud.volume_steps import run_for
 from model.cloud import production_network
 
@@ -59,6 +65,30 @@ def test_status_names_the_option_once_the_release_is_overdue():
     assert history.status.reason == Reason.APPROVAL_REQUIRED
     assert FORCE_DETACH_OPTION in history.status.next_step
     assert "out-of-service" not in all_advice(history)
+
+
+def test_offered_command_releases_the_disks_without_a_timeout():
+    history = after_deletion(force_detach_time=None)
+    assert release_disks_as_advised(history) == 2
+    run_for(history, 120, 10)
+    assert [candidate.result for candidate in history.status.attempt.candidates] == ["Recovered"] * 3
+
+
+def test_no_attachment_is_offered_for_deletion_while_the_old_pod_exists():
+    history = production_network("abcabc")
+    for host in majority_hosts(history):
+        history.cluster.power_off(host)
+        history.cluster.declare_host_lost(host, deleted=True, lingers=True)
+    run_for(history, 60, 10)
+    assert HELD in history.status.message
+    assert "volumeattachment" not in history.status.next_step
+
+
+def test_no_attachment_is_offered_for_deletion_while_a_node_has_the_name():
+    history = after_deletion()
+    history.cluster.machines["m0"].exists = True
+    history.reconcile()
+    assert release_disks_as_advised(history) == 1
 
 
 def test_pod_without_a_host_is_not_blamed_on_the_disk_after_that_time():

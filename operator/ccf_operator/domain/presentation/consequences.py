@@ -113,6 +113,15 @@ def of_taint(stakes: Stakes) -> Consequence:
     return Harmful(_WAIT_FOR_HOSTS, join_sentences(risk, *_who_accepts_loss(stakes)))
 
 
+def of_detaching(stakes: Stakes) -> Consequence:
+    """Return what can be lost by deleting the VolumeAttachment of a deleted Node."""
+    return Harmful(
+        describe_waiting(stakes),
+        "A VM that still runs loses its disk while it writes, which can damage the ledger. Never remove the finalizer "
+        "of a VolumeAttachment, because two hosts could then write to the disk.",
+    )
+
+
 def of_stopping(stakes: Stakes, nodes: Collection[str]) -> Consequence:
     """Return what can be lost by deleting these pods."""
     status = stakes.status

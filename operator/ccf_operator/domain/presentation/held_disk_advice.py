@@ -6,11 +6,12 @@ from collections.abc import Sequence
 
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.consequences import describe_waiting
 from ccf_operator.domain.presentation.message import Message, Step, clock_time, for_person, listed, optional
 from ccf_operator.domain.presentation.obstacle_advice import step_for
 from ccf_operator.domain.recovery.stakes import stakes_of
-from ccf_operator.domain.volumes.held_disks import HeldDisk
+from ccf_operator.domain.volumes.held_disks import HeldDisk, deletable_attachment
 
 
 def add_held_disks(context: ReadOnlyContext, held: Sequence[HeldDisk], message: Message) -> Message:
@@ -38,10 +39,21 @@ def _advise(context: ReadOnlyContext, held: Sequence[HeldDisk]) -> Message:
     if not overdue:
         released_by = clock_time(max(disk.released_by for disk in held))
         wait = Step(describe_waiting(stakes_of(context)))
-        return optional(Step(f"Kubernetes normally releases the disks by {released_by}."), wait)
+        return optional(
+            Step(f"Kubernetes normally releases the disks by {released_by}."), wait, *_release(context, held)
+        )
     check = Step(
         f"Kubernetes should have released the disks by {clock_time(min(disk.released_by for disk in overdue))}. It "
         "never does if kube-controller-manager has the option disable-force-detach-on-timeout. Otherwise, check your "
         "storage driver."
     )
-    return for_person(ActionKind.REMOVE_OBSTACLE, check, targets=[f"Pod {disk.waiting.pod_name}" for disk in overdue])
+    pods = [f"Pod {disk.waiting.pod_name}" for disk in overdue]
+    return for_person(ActionKind.REMOVE_OBSTACLE, check, *_release(context, held), targets=pods)
+
+
+def _release(context: ReadOnlyContext, held: Sequence[HeldDisk]) -> list[Step]:
+    attachments = [name for disk in held if (name := deletable_attachment(context, disk)) is not None]
+    if not attachments:
+        return []
+    text = "If the VMs are off, you can release the disks now. They attach about a minute later:"
+    return [Step(text, offers.delete_attachments(context, attachments))]

@@ -399,8 +399,9 @@ ADVICE: tuple[Advice, ...] = (
         _STORAGE,
         ObstacleReason.FAILED_ATTACH_VOLUME,
         "The volume cannot be attached to the Kubernetes node.",
-        "A Kubernetes node that is permanently down keeps its volumes until it has the taint "
-        "node.kubernetes.io/out-of-service. Find out where the volume is attached:",
+        "A Kubernetes node that is down keeps its volumes until you declare it lost (see "
+        "docs/runbooks/quorum-suspected.md). A deleted one keeps them for about seven minutes. Find out where the "
+        "volume is attached:",
         kubectl_command("get", "volumeattachments"),
     ),
     Advice(

@@ -102,6 +102,12 @@ def taint(context: ReadOnlyContext, effect: Literal["NoExecute", "NoSchedule"]) 
     return Offer(taint_command(effect=effect), consequences.of_taint(stakes_of(context)))
 
 
+def delete_attachments(context: ReadOnlyContext, attachments: Iterable[str]) -> Offer:
+    """Make the storage driver detach disks from deleted Nodes."""
+    commands = (kubectl_command("delete", "volumeattachment", name, "--wait=false") for name in attachments)
+    return Offer("\n".join(commands), consequences.of_detaching(stakes_of(context)))
+
+
 def delete_pods(context: ReadOnlyContext, pods: Iterable[str]) -> Offer:
     """Delete the pods of nodes."""
     pods = list(pods)

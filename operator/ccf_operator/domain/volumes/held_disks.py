@@ -9,12 +9,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from hashlib import sha256
 
 from ccf_operator.api.node_status import NodeRecord, PodState
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import MACHINE_EVIDENCE, has_run
-from ccf_operator.domain.observation import PersistentVolumeView
+from ccf_operator.domain.observation import CSIVolume, PersistentVolumeView
 
 RELEASED_WITHIN = timedelta(minutes=8)
 """How long after the deletion of a Node its disks are normally attached elsewhere.
@@ -55,8 +56,23 @@ def held_disks(context: ReadOnlyContext) -> list[HeldDisk]:
     return [disk for disk in found if disk is not None]
 
 
-def persistent_volume_of(context: ReadOnlyContext, record: NodeRecord) -> PersistentVolumeView | None:
-    """Return the PersistentVolume of a node, or None if it could not be read."""
+def deletable_attachment(context: ReadOnlyContext, disk: HeldDisk) -> str | None:
+    """Return the name of the VolumeAttachment whose deletion releases a disk, or None if that is unknown or too early.
+
+    Kubernetes recreates the object while the old pod exists.
+    """
+    volume = _persistent_volume(context, disk.waiting)
+    if volume is None or volume.csi is None or disk.holder.pod_name in context.observation.pods:
+        return None
+    return attachment_name(volume.csi, disk.host)
+
+
+def attachment_name(volume: CSIVolume, host: str) -> str:
+    """Return the name that Kubernetes gives a VolumeAttachment. It can never be that of another host's attachment."""
+    return "csi-" + sha256(f"{volume.handle}{volume.driver}{host}".encode()).hexdigest()
+
+
+def _persistent_volume(context: ReadOnlyContext, record: NodeRecord) -> PersistentVolumeView | None:
     volume = context.status.volume(record.volume)
     return context.observation.persistent_volumes.get(volume.persistent_volume or "") if volume is not None else None
 
@@ -102,7 +118,7 @@ def _is_attached_elsewhere(obstacle: Obstacle) -> bool:
 
 def _waits_for_zonal_disk(context: ReadOnlyContext, waiting: NodeRecord) -> bool:
     """Return whether a pod has waited unusually long for a disk that any host of a zone or a region can attach."""
-    disk = persistent_volume_of(context, waiting)
+    disk = _persistent_volume(context, waiting)
     keys = [key for term in (disk.affinity if disk is not None else None) or () for key in term]
     is_zonal = bool(keys) and all(key.endswith(("/zone", "/region")) for key in keys)
     return is_zonal and context.now - waiting.planned_at >= _ORDINARY_START

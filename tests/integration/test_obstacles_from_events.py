@@ -76,3 +76,33 @@ async def test_unbound_pvc_is_reported_with_the_controller_message_until_it_is_b
     world.kubelet.trouble.unprovisioned.clear()
     await world.watch.until("members are asked to open", lambda s: s.status.get("phase") == "AwaitingOpen")
     await world.watch.until("that nothing is in the way", lambda s: not s.status.get("obstacles"))
+
+
+@pytest.mark.extended
+async def test_first_node_leaves_a_pending_pvc_after_the_default_class_changes(world: World) -> None:
+    classes = "/apis/storage.k8s.io/v1/storageclasses"
+    broken, working = f"broken-{world.namespace}", f"working-{world.namespace}"
+
+    async def create_default(name: str) -> None:
+        metadata = {"name": name, "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}
+        await world.api.ask("POST", classes, {"metadata": metadata, "provisioner": "test.example/disks"})
+
+    async def claimed_classes() -> set[str]:
+        claims = await world.api.get(f"/api/v1/namespaces/{world.namespace}/persistentvolumeclaims")
+        return {claim["spec"].get("storageClassName") for claim in claims["items"]}
+
+    world.kubelet.trouble.unprovisioned.add(broken)
+    await create_default(broken)
+    try:
+        await world.operator()
+        await world.create()
+        await world.watch.until("that a PVC exists", lambda s: any(it.get("uid") for it in s.status.get("volumes", [])))
+        assert await claimed_classes() == {broken}
+    finally:
+        await world.api.ask("DELETE", f"{classes}/{broken}")
+    await create_default(working)
+    try:
+        await world.watch.until("members are asked to open", lambda s: s.status.get("phase") == "AwaitingOpen")
+        assert working in await claimed_classes()
+    finally:
+        await world.api.ask("DELETE", f"{classes}/{working}")

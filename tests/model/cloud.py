@@ -27,7 +27,8 @@ from model.zones import PREFERRED, ZonedHistory, ZonedKubernetes
 
 _KILLED_BY_REBOOT = 255
 _DRIVER = "disks.example.com"
-_UNSYNCED = 2
+UNSYNCED = 2
+"""How many entries a ledger loses with its page cache, unless it is synchronous."""
 _REPLICATED = 3
 """How many of the newest committed entries a joiner gets from CCF, because they follow the last snapshot."""
 _PHASE_DELAY = timedelta(seconds=1)
@@ -229,7 +230,7 @@ class CloudKubernetes(ZonedKubernetes):
         for pod in list(self._writers(volume)):
             if pod.machine == attachment.host and attachment.abandoned_at is not None:
                 pod.process.terminate()
-                pod.process.disk.lose_cache(_UNSYNCED if self.loses_caches else 0)
+                pod.process.disk.lose_cache(UNSYNCED if self.loses_caches else 0)
 
     def _is_held(self, volume, attachment):
         """A disk stays while a process writes to it, and on an unreachable host until that has the taint.

@@ -6,13 +6,13 @@ from datetime import timedelta
 
 from ccf_operator.api.reasons import Reason
 from ccf_operator.model.quantities import to_bytes
-from histories.cloud.volume_steps import give_disks_a_size, set_size
 from histories.service.events import Event, apply_events
 from histories.service.power_events import UNSYNCED
 from model.admission import Policy
 from model.cloud import try_to_drain
 from model.kubernetes_model import IMAGES, Violation
 from model.steps.running_service import run_for
+from model.steps.volumes import give_disks_a_size, set_size
 
 DAY = 86400
 TOO_MUCH_MEMORY = "64Gi"

@@ -24,13 +24,6 @@ from histories.cloud.cloud_events import (
     outlast_start_deadlines,
     repair,
 )
-from histories.cloud.deleted_nodes import (
-    ASSERTED,
-    approve_in_advance,
-    delete_majority,
-    release_disks_as_advised,
-    write_until_the_choice,
-)
 from histories.seeded_search import search_seeds, shrink
 from histories.service.events import EVENT_HANDLERS, HARMLESS, Event
 from histories.service.power_events import DISASTERS
@@ -45,6 +38,13 @@ from model.cloud import (
 )
 from model.kubernetes_model import Violation
 from model.steps.admission import is_ready, reopen_through_members_address, run_until
+from model.steps.deleted_nodes import (
+    ASSERTED,
+    approve_in_advance,
+    delete_majority,
+    release_disks_as_advised,
+    write_until_the_choice,
+)
 from model.steps.running_service import run_for
 from model.steps.scenarios import assert_healthy_without_loss, has_winner, reconcile_until
 

@@ -7,7 +7,9 @@ import pytest
 from ccf_operator.api.attempt_status import DataLoss, StandingCase
 from ccf_operator.api.node_status import PodState
 from ccf_operator.domain.recovery.data_loss.sentences import ONLY_AFTER_LATE_WRITE
-from histories.cloud.deleted_nodes import (
+from histories.service.unattended_recovery import assert_reopens
+from model.cloud import CloudHistory, CloudKubernetes, production_network
+from model.steps.deleted_nodes import (
     ALL_VERIFIED,
     ASSERTED,
     approve_in_advance,
@@ -16,10 +18,8 @@ from histories.cloud.deleted_nodes import (
     majority_hosts,
     write_until_the_choice,
 )
-from histories.cloud.volume_steps import lose_host, run_for
-from histories.service.unattended_recovery import assert_reopens
-from model.cloud import CloudHistory, CloudKubernetes, production_network
 from model.steps.scenarios import has_winner
+from model.steps.volumes import lose_host, run_for
 
 ONLY_LATE_WRITE = DataLoss(verdict="Possible", cause="NotProven", requires_late_write=True)
 

@@ -9,9 +9,9 @@ import pytest
 from ccf_operator.api.reasons import Reason
 from histories.cloud.cloud_events import change_pod_settings
 from histories.cloud.cloud_search import assert_reopens_unattended
-from histories.cloud.volume_steps import lose_host, run_for
 from model.cloud import production_network, time_until_winner
 from model.steps.scenarios import names
+from model.steps.volumes import lose_host, run_for
 
 SPARE_HOST_IN_EACH_ZONE = "abcabc"
 

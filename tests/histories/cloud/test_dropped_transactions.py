@@ -5,10 +5,10 @@ import pytest
 from ccf_operator.api.decision import Action
 from ccf_operator.contract.volume_annotation import read_annotation, write_annotation
 from ccf_operator.model import labels
-from histories.cloud.volume_steps import lose_host, run_for
 from model.cloud import production_network, upgrade_node_pool
 from model.kubernetes_model import IMAGES
 from model.steps.scenarios import is_awaiting_members, kill, opened, reconcile_until
+from model.steps.volumes import lose_host, run_for
 
 
 def holders_of(history, entry):

@@ -7,8 +7,8 @@ import pytest
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation.measurements import measure
 from histories.cloud.cloud_events import DAY
-from histories.cloud.volume_steps import condition, give_disks_a_size, host_in, run_for, run_until, set_size
 from model.cloud import production_network
+from model.steps.volumes import condition, give_disks_a_size, host_in, run_for, run_until, set_size
 from model.storage_driver import NOT_REGISTERED
 
 GIB = 1 << 30

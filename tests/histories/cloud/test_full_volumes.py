@@ -7,9 +7,9 @@ from functools import cache
 
 import pytest
 
-from histories.cloud.volume_steps import condition, give_disks_a_size, run_for, run_until, set_size
 from model.cloud import production_network
 from model.steps.scenarios import has_winner
+from model.steps.volumes import condition, give_disks_a_size, run_for, run_until, set_size
 from model.storage_driver import RESIZE_PENDING
 
 RAISE = "Raise spec.storage.size"

@@ -9,15 +9,15 @@ import pytest
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.domain.presentation.consequences import WAIT
-from histories.cloud.deleted_nodes import (
+from model.cloud import production_network
+from model.steps.deleted_nodes import (
     ASSERTED,
     approve_in_advance,
     delete_vms,
     majority_hosts,
     release_disks_as_advised,
 )
-from histories.cloud.volume_steps import run_for
-from model.cloud import production_network
+from model.steps.volumes import run_for
 
 FORCE_DETACH_OPTION = "disable-force-detach-on-timeout"
 HELD = "attached to the deleted Nodes m0, m1"

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from histories.cloud.volume_steps import host_in, lose_host, run_for, run_until
 from model.cloud import CloudHistory, CloudKubernetes, production_network
 from model.steps.scenarios import has_winner, names
+from model.steps.volumes import host_in, lose_host, run_for, run_until
 
 
 def before_first_node(zones="abca"):

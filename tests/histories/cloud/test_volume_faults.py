@@ -15,11 +15,11 @@ from ccf_operator.contract.scrub_report import dump_report, parse_report
 from ccf_operator.domain.effects import ScrubVolume
 from ccf_operator.model import labels, names
 from ccf_operator.stage.room import report_failure
-from histories.cloud.volume_steps import host_in, lose_host, run_for
 from model.cloud import LongLedgerKubernetes, production_network, replace_host, upgrade_node_pool
 from model.deferred_history import scrubbed
 from model.kubernetes_model import IMAGES
 from model.steps.scenarios import has_winner, kill, opened, reconcile_until
+from model.steps.volumes import host_in, lose_host, run_for
 
 
 def test_trusted_disks_do_not_skip_the_only_volume_whose_host_kept_its_power():

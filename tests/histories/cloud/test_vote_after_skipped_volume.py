@@ -10,9 +10,9 @@ from datetime import timedelta
 
 import pytest
 
-from histories.cloud.volume_steps import host_in, lose_host, run_for
 from model.cloud import LongLedgerKubernetes, production_network, replace_host
 from model.steps.scenarios import is_awaiting_members, kill
+from model.steps.volumes import host_in, lose_host, run_for
 
 LIMIT = 30
 

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from histories.cloud.deleted_nodes import ALL_VERIFIED, approve_in_advance, delete_vms, majority_hosts
-from histories.cloud.volume_steps import run_for
 from model.cloud import production_network
+from model.steps.deleted_nodes import ALL_VERIFIED, approve_in_advance, delete_vms, majority_hosts
+from model.steps.volumes import run_for
 
 
 def unattended_network():

@@ -5,9 +5,9 @@ from __future__ import annotations
 import re
 
 from ccf_operator.api.reasons import Reason
-from histories.cloud.volume_steps import run_for
-from histories.service.power_events import UNSYNCED
+from model.cloud import UNSYNCED
 from model.steps.scenarios import has_winner
+from model.steps.volumes import run_for
 
 ALL_VERIFIED = {"allVolumesVerified": True}
 ASSERTED = ALL_VERIFIED | {"deletedHostsCannotWrite": True}

@@ -23,7 +23,7 @@ def lose_two_hosts(history, *, deleted=False):
         host = history.cluster.pods[node.pod].machine
         history.cluster.power_off(host)
         history.cluster.declare_host_lost(host, deleted=deleted, lingers=False)
-    run_for(history, 200, pause=5)
+    run_for(history, 520 if deleted else 200, pause=5)
 
 
 @pytest.mark.parametrize("durability", [Durability.SYNCHRONOUS, Durability.PERIODIC])

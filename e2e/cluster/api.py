@@ -10,6 +10,7 @@ import time
 import urllib.error
 import urllib.request
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -53,6 +54,11 @@ class Api:
 
     def merge(self, path: str, body: Object) -> None:
         self._call("PATCH", path, body, "application/merge-patch+json")
+
+    def delete(self, path: str) -> None:
+        """Delete an object without a grace period, if it exists. Its finalizers still apply."""
+        with suppress(NotFound):
+            self._call("DELETE", path, {"gracePeriodSeconds": 0})
 
     def ready(self) -> bool:
         try:

@@ -9,10 +9,10 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from e2e.cluster import csi, faults, images, lifecycle, machine, network, pki, prerequisites, volumes
+from e2e.cluster import csi, faults, images, lifecycle, machine, network, pki, prerequisites, volumes, zonal_disks
 from e2e.cluster.api import administrator
 from e2e.cluster.binaries import cluster_binaries
-from e2e.cluster.layout import EXT4_STORAGE_CLASS
+from e2e.cluster.layout import EXT4_STORAGE_CLASS, SHAPES
 from e2e.cluster.say import ClusterError, say
 
 _TOOLS = ("kubectl", "helm")
@@ -56,6 +56,12 @@ def _run(parsed: argparse.Namespace) -> None:
             _image(parsed)
         case "machine":
             _machine(parsed)
+        case "shape":
+            with lifecycle.one_at_a_time():
+                lifecycle.reshape(SHAPES[parsed.name])
+                for image in parsed.image:
+                    images.share(image)
+            say(f"the cluster has the shape {parsed.name}")
         case "kubelet":
             with lifecycle.one_at_a_time():
                 for one in faults.machines_named(parsed.machine):
@@ -105,6 +111,9 @@ def _machine(parsed: argparse.Namespace) -> None:
         if parsed.action == "kill":
             machine.power_off(*chosen)
             say(f"powered off: {names}")
+        elif parsed.action == "isolate":
+            network.isolate(chosen)
+            say(f"cut off from the rest of the cluster: {names}")
         else:
             lifecycle.start_machines(chosen, parsed.disk_speed)
             say(f"ready again: {names}")
@@ -141,6 +150,11 @@ def _volume(parsed: argparse.Namespace) -> None:
             with lifecycle.one_at_a_time():
                 csi.start(api, programs)
             print(csi.CLASS)
+        case "zonal":
+            programs = zonal_disks.build()
+            with lifecycle.one_at_a_time():
+                zonal_disks.start(api, programs)
+            print(zonal_disks.CLASS)
         case "ext4":
             with lifecycle.one_at_a_time():
                 volumes.offer_ext4(api)
@@ -199,10 +213,14 @@ def _parser() -> argparse.ArgumentParser:
         commands.add_parser(tool, help=f"run {tool} on this cluster")
     _add_image(commands.add_parser("image", help="build images and load them into the Kubernetes nodes"))
 
-    one_machine = commands.add_parser("machine", help="power Kubernetes nodes off or on; their volumes remain")
-    one_machine.add_argument("action", choices=("kill", "start"))
+    one_machine = commands.add_parser("machine", help="power Kubernetes nodes off or on, or isolate them")
+    one_machine.add_argument("action", choices=("kill", "start", "isolate"))
     one_machine.add_argument("machine", help="numbers or names, separated by commas, or `all`")
     one_machine.add_argument("--disk-speed", type=int, help="for `start`: bytes per second of each ext4 volume")
+
+    shape = commands.add_parser("shape", help="change the number of Kubernetes nodes and their kubelets' settings")
+    shape.add_argument("name", choices=SHAPES)
+    shape.add_argument("--image", action="append", default=[], help="copy this loaded image to the added nodes")
 
     kubelet = commands.add_parser("kubelet", help="restart kubelets while their containers keep running")
     kubelet.add_argument("action", choices=("restart",))
@@ -258,6 +276,7 @@ def _add_volume(parser: argparse.ArgumentParser) -> None:
     actions = parser.add_subparsers(dest="action", required=True)
     actions.add_parser("recycle", help="erase the volumes of deleted PVCs, and make them available again")
     actions.add_parser("csi", help="offer volumes that have snapshots; prints the name of both of their classes")
+    actions.add_parser("zonal", help="offer zonal disks that attach after a delay; prints their class")
     actions.add_parser("ext4", help="offer volumes that lose unsynced writes in a power cut; prints their class")
     small = actions.add_parser("small", help="offer volumes of a few MB, in the StorageClass `small`")
     small.add_argument("--size", required=True, metavar="SIZE", help="e.g. 4m")

@@ -24,13 +24,27 @@ def wait_for_containerd(machine: Machine, daemon: Daemon) -> None:
 
 def load_image(machine: Machine, archive: Path, name: str, digest: str) -> bool:
     """Import a docker archive as `name`, unless that content is already loaded. Return whether it was imported."""
-    marker = machine.directory / "images" / name.replace("/", "_")
-    if marker.exists() and marker.read_text() == digest:
+    if loaded_digest(machine, name) == digest:
         return False
+    marker = _marker(machine, name)
     marker.parent.mkdir(parents=True, exist_ok=True)
     run(_ctr(machine, "images", "import", archive))
     marker.write_text(digest)
     return True
+
+
+def export_image(machine: Machine, name: str, archive: Path) -> None:
+    run(_ctr(machine, "images", "export", archive, name))
+
+
+def loaded_digest(machine: Machine, name: str) -> str | None:
+    """Return the digest with which `load_image` last loaded this name, or None if it did not."""
+    marker = _marker(machine, name)
+    return marker.read_text() if marker.exists() else None
+
+
+def _marker(machine: Machine, name: str) -> Path:
+    return machine.directory / "images" / name.replace("/", "_")
 
 
 def tag_image(machine: Machine, image: str, name: str) -> None:

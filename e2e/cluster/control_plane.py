@@ -17,8 +17,8 @@ from e2e.cluster.layout import (
     CLUSTER_DOMAIN,
     DNS_ADDRESS,
     POD_RANGE,
+    PROXY_MACHINE,
     SERVICE_RANGE,
-    machines,
     state_directory,
 )
 
@@ -184,8 +184,7 @@ def _write_proxy_config(binaries: Path) -> Path:
         "metricsBindAddress": "127.0.0.1:10249",
         "clientConnection": {"kubeconfig": str(pki.kubeconfig_of(pki.PROXY))},
         "clusterCIDR": POD_RANGE,
-        # All Kubernetes nodes share one network namespace, so one proxy serves them all under the first node's name.
-        "hostnameOverride": machines()[0].name,
+        "hostnameOverride": PROXY_MACHINE.name,
         "conntrack": {"maxPerCore": 0},
         mode: {"minSyncPeriod": "100ms"},
     }

@@ -77,7 +77,7 @@ class Disk:
 
     def thaw_orphaned(self) -> None:
         """Thaw a disk without a process in its mount namespace. A second mount reaches the same file system."""
-        if self.image.resolve() in _loop_devices():
+        if self.image.resolve() in loop_devices():
             with mount_namespace() as process:
                 self.mount(process)
                 self.thaw(process)
@@ -88,12 +88,12 @@ class Disk:
 
     def device(self) -> str:
         """Return the loop device of a mounted disk as `major:minor`."""
-        number = _loop_devices()[self.image.resolve()]
+        number = loop_devices()[self.image.resolve()]
         return f"{os.major(number)}:{os.minor(number)}"
 
     def _is_mounted(self, process: int) -> bool:
         """Compare the device with this image's loop device, so that a fault never affects another file system."""
-        return _loop_devices().get(self.image.resolve()) == self.root(process).stat().st_dev
+        return loop_devices().get(self.image.resolve()) == self.root(process).stat().st_dev
 
     def _ioctl(self, process: int, request: int, argument: int = 0, *, already_done: int | None = None) -> None:
         """Send a request to the file system, and ignore the error `already_done`. Check `_is_mounted` first."""
@@ -120,10 +120,10 @@ def mount_namespace() -> Iterator[int]:
 def wait_until_detached(disks: Sequence[Disk]) -> None:
     """Wait until the kernel has freed the loop devices. Before that, a mount would reuse the stopped file system."""
     images = {disk.image.resolve() for disk in disks}
-    wait_until(lambda: not images & _loop_devices().keys(), "the release of the volumes' loop devices", 30)
+    wait_until(lambda: not images & loop_devices().keys(), "the release of the volumes' loop devices", 30)
 
 
-def _loop_devices() -> dict[Path, int]:
+def loop_devices() -> dict[Path, int]:
     """Return the number of each attached loop device, by the path of its image."""
     found = {}
     for device in Path("/sys/block").glob("loop*"):

@@ -12,6 +12,7 @@ import json
 import os
 import tarfile
 import tempfile
+import uuid
 from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -19,7 +20,7 @@ from pathlib import Path
 
 from e2e.cluster import build_context, containers, debian, machine
 from e2e.cluster.commands import attempt, file_system_type, run, version_in
-from e2e.cluster.layout import Machine, cache_directory, machines
+from e2e.cluster.layout import PERMANENT_MACHINES, Machine, cache_directory, machines, state_directory
 from e2e.cluster.say import ClusterError, say
 
 # The release does not follow the host, whose Python can be too old for the operator, as on Ubuntu 22.04.
@@ -92,6 +93,23 @@ def tag(image: str, name: str) -> str:
             containers.tag_image(one, _stored_name(one, image), new)
     say(f"{image} is {new} as well")
     return new
+
+
+def share(image: str) -> None:
+    """Copy an image from the first Kubernetes node to those that the current shape has added."""
+    source = PERMANENT_MACHINES[0]
+    name = _stored_name(source, image)
+    # A name that `tag` has added has no recorded digest, so such an image is copied every time.
+    digest = containers.loaded_digest(source, name) or f"unknown-{uuid.uuid4()}"
+    added = [one for one in machines() if one not in PERMANENT_MACHINES]
+    lacking = [one for one in added if containers.loaded_digest(one, name) != digest]
+    if not lacking:
+        return
+    with tempfile.TemporaryDirectory(dir=state_directory()) as directory, ThreadPoolExecutor(len(lacking)) as pool:
+        archive = Path(directory) / "image.tar"
+        containers.export_image(source, name, archive)
+        list(pool.map(lambda one: containers.load_image(one, archive, name, digest), lacking))
+    say(f"{name}: copied to {', '.join(one.name for one in lacking)}")
 
 
 def full_names(image: str) -> tuple[str, ...]:

@@ -33,7 +33,7 @@ DNS_SERVICE_ADDRESS = "10.96.0.10"
 CLUSTER_DOMAIN = "cluster.local"
 
 KUBELET_PORT = 10250
-MACHINES = 3
+ZONES = 3
 VOLUMES_PER_MACHINE = 16
 VOLUME_SIZE = "20Gi"
 VOLUME_OWNER = 1000
@@ -52,6 +52,11 @@ def state_directory() -> Path:
 def running_binaries() -> Path:
     """Return the link to the programs that the cluster was started with, so that a restart keeps its version."""
     return state_directory() / "binaries"
+
+
+def csi_directory(kind: str) -> Path:
+    """Return the directory in which a CSI driver stores its volumes."""
+    return state_directory() / "csi" / kind
 
 
 def cache_directory() -> Path:
@@ -89,7 +94,7 @@ class Machine:
 
     @property
     def zone(self) -> str:
-        return f"zone-{self.number}"
+        return f"zone-{(self.number - 1) % ZONES + 1}"
 
     @property
     def cgroup(self) -> str:
@@ -108,9 +113,52 @@ class Machine:
         return self.directory / "volumes"
 
     @property
+    def plugin_sockets(self) -> Path:
+        """The directory in which the kubelet looks for CSI drivers."""
+        return self.directory / "kubelet" / "plugins_registry"
+
+    @property
     def boot_id_file(self) -> Path:
         return self.directory / "boot_id"
 
 
+@dataclass(frozen=True)
+class Shape:
+    """The number of Kubernetes nodes, and the settings of their kubelets."""
+
+    name: str
+    machines_per_zone: int
+    status_seconds: int
+    """How often a kubelet updates its Node. It mounts an attached disk only after such an update."""
+    allocatable_millicores: int | None = None
+    """The CPU that the pods of one Kubernetes node can request. By default, it is all that the computer has."""
+
+    @property
+    def machines(self) -> list[Machine]:
+        return [Machine(number) for number in range(1, ZONES * self.machines_per_zone + 1)]
+
+
+DEFAULT_SHAPE = Shape("default", machines_per_zone=1, status_seconds=3)
+CLOUD_SHAPE = Shape("cloud", machines_per_zone=2, status_seconds=10)
+SMALL_CLOUD_SHAPE = Shape("small-cloud", machines_per_zone=2, status_seconds=10, allocatable_millicores=1900)
+SHAPES = {shape.name: shape for shape in (DEFAULT_SHAPE, CLOUD_SHAPE, SMALL_CLOUD_SHAPE)}
+
+ALL_MACHINES = CLOUD_SHAPE.machines
+"""The Kubernetes nodes of any shape. Their addresses and certificates exist from the start."""
+PERMANENT_MACHINES = DEFAULT_SHAPE.machines
+"""The Kubernetes nodes of every shape. Only these have local volumes."""
+PROXY_MACHINE = Machine(1)
+"""All Kubernetes nodes share one service proxy, which uses this node's name. It exits if that Node is deleted."""
+
+
+def shape_file() -> Path:
+    return state_directory() / "shape"
+
+
+def current_shape() -> Shape:
+    return SHAPES[shape_file().read_text()] if shape_file().exists() else DEFAULT_SHAPE
+
+
 def machines() -> list[Machine]:
-    return [Machine(number) for number in range(1, MACHINES + 1)]
+    """Return the Kubernetes nodes of the cluster's current shape."""
+    return current_shape().machines

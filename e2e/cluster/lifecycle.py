@@ -12,9 +12,11 @@ from pathlib import Path
 
 from e2e.cluster import (
     archive,
+    attached_disks,
     cgroups,
     containers,
     control_plane,
+    csi_drivers,
     disk_limits,
     etcd_backups,
     kernel_settings,
@@ -29,7 +31,18 @@ from e2e.cluster.api import Api, Object, administrator, wait_until
 from e2e.cluster.binaries import cluster_binaries
 from e2e.cluster.commands import attempt
 from e2e.cluster.files import put
-from e2e.cluster.layout import CGROUP, Machine, machines, running_binaries, state_directory
+from e2e.cluster.layout import (
+    ALL_MACHINES,
+    CGROUP,
+    DEFAULT_SHAPE,
+    Machine,
+    Shape,
+    current_shape,
+    machines,
+    running_binaries,
+    shape_file,
+    state_directory,
+)
 from e2e.cluster.say import ClusterError, say
 
 _MARKER = "ccf-operator-e2e.txt"
@@ -46,7 +59,7 @@ def one_at_a_time() -> Iterator[None]:
 def up() -> None:
     """Start or repair the cluster until all its Kubernetes nodes are ready, regardless of its previous state.
 
-    A cluster that runs another version of Kubernetes is replaced.
+    The cluster gets the default shape. A cluster that runs another version of Kubernetes is replaced.
     """
     prerequisites.ensure()
     binaries = cluster_binaries()
@@ -91,6 +104,24 @@ def start_machines(chosen: Sequence[Machine], disk_speed: int | None = None) -> 
         list(pool.map(start, chosen))
 
 
+def reshape(shape: Shape) -> None:
+    """Add or remove Kubernetes nodes, and give all kubelets the shape's settings. Pods on the others keep running."""
+    _adopt_shape(administrator(), shape)
+    start_machines(machines())
+
+
+def _adopt_shape(api: Api, shape: Shape) -> None:
+    """Remove the surplus Kubernetes nodes, and restart the outdated kubelets. A repeated call finishes the work."""
+    if surplus := [one for one in machines() if one not in shape.machines]:
+        machine.power_off(*surplus)
+        for one in surplus:
+            objects.delete_node(api, one)
+    put(shape_file(), shape.name)
+    for one in filter(machine.has_outdated_kubelet, machines()):
+        machine.stop_kubelet(one)
+        machine.start_kubelet(one, running_binaries().readlink())
+
+
 def restart_kubelet(one: Machine) -> None:
     """Restart a kubelet, which then repeats the admission of every pod. Containers keep running meanwhile."""
     machine.stop_kubelet(one)
@@ -130,7 +161,7 @@ def restore_objects(name: str) -> None:
 
 def status() -> str:
     """Return a readable summary of which components are running."""
-    lines = []
+    lines = [f"shape                    {current_shape().name}"]
     for daemon in control_plane.DAEMONS:
         lines.append(f"{daemon.name:24} {_running(daemon.pid)}")
     api = administrator() if _control_plane_runs() else None
@@ -181,7 +212,11 @@ def _repair(binaries: Path) -> None:
     network.heal_partitions()
     objects.create_all(api)
     control_plane.start_controllers(binaries)
+    _adopt_shape(api, DEFAULT_SHAPE)
     for one in machines():
+        if not _has(api, f"/api/v1/nodes/{one.name}"):
+            machine.power_off(one)  # A kubelet registers its Node only when it starts.
+        network.end_isolation(one)
         network.restore_api(one)
         if not machine.is_running(one):
             say(f"starting {one.name}")
@@ -203,6 +238,8 @@ def _boot(one: Machine, binaries: Path, disk_speed: int | None = None) -> None:
     machine.power_on(one, has_disk_limit=disk_speed is not None)
     containers.wait_for_containerd(one, machine.containerd(one))
     machine.mount_disks(one, disk_speed)
+    for driver in csi_drivers.DRIVERS:
+        driver.start_on(one)
     pause = one.directory / "pause.tar"
     archive.write_program_image(pause, machine.PAUSE_IMAGE, binaries / "pause")
     containers.load_image(one, pause, machine.PAUSE_IMAGE, binaries.name)
@@ -249,16 +286,22 @@ def _is_ready(api: Api, one: Machine) -> bool:
     conditions = node["status"].get("conditions", [])
     boot_id = node["status"].get("nodeInfo", {}).get("bootID")
     ready = any(c["type"] == "Ready" and c["status"] == "True" for c in conditions)
-    return ready and boot_id == one.boot_id_file.read_text().strip()
+    return ready and boot_id == one.boot_id_file.read_text().strip() and _has_cpu_of_shape(node)
+
+
+def _has_cpu_of_shape(node: Object) -> bool:
+    is_limited = node["status"]["allocatable"]["cpu"] != node["status"]["capacity"]["cpu"]
+    return is_limited == (current_shape().allocatable_millicores is not None)
 
 
 def _remove() -> None:
     _refuse_foreign_state()
-    machine.power_off(*machines())
+    machine.power_off(*ALL_MACHINES)
     for daemon in reversed(control_plane.DAEMONS):
         daemon.stop(signal.SIGKILL)
     cgroups.kill_all(CGROUP)
     cgroups.remove(CGROUP)
+    attached_disks.free_loop_devices()
     network.destroy()
     kernel_settings.restore()
     _unmount_below(state_directory())

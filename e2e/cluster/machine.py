@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import json
+import os
 import shutil
 import uuid
+from collections.abc import Sequence
 from pathlib import Path
 
-from e2e.cluster import cgroups, debian, disk_limits, network, pki
+from e2e.cluster import attached_disks, cgroups, debian, disk_limits, network, pki
 from e2e.cluster.commands import attempt, inside, run
 from e2e.cluster.daemons import Daemon
 from e2e.cluster.disks import Disk, wait_until_detached
@@ -20,6 +22,7 @@ from e2e.cluster.layout import (
     VOLUME_OWNER,
     VOLUMES_PER_MACHINE,
     Machine,
+    current_shape,
 )
 from e2e.cluster.say import ClusterError
 
@@ -65,7 +68,7 @@ def start_kubelet(machine: Machine, binaries: Path) -> None:
     kubelet(machine).start(
         [
             *inside(f"--mount=/proc/{containerd(machine).pid}/ns/mnt", binaries / "kubelet"),
-            f"--config={_write_kubelet_config(machine)}",
+            f"--config={put(_kubelet_config_file(machine), _kubelet_config(machine))}",
             f"--kubeconfig={kubeconfig}",
             f"--hostname-override={machine.name}",
             f"--node-ip={machine.address}",
@@ -79,10 +82,14 @@ def start_kubelet(machine: Machine, binaries: Path) -> None:
     )
 
 
-def start_program(machine: Machine, program: Path, arguments: list[str]) -> None:
+def has_outdated_kubelet(machine: Machine) -> bool:
+    """Return whether the kubelet runs with the settings of another shape."""
+    return is_running(machine) and _kubelet_config_file(machine).read_text() != _kubelet_config(machine)
+
+
+def start_program(machine: Machine, name: str, command: Sequence[str | Path]) -> None:
     """Start a daemon in a running node's mount namespace, unless it already runs. It stops with the node."""
-    command = [*_enter_mount_namespace(machine), str(program), *arguments]
-    Daemon(f"{machine.name}-{program.name}").start(command, _daemon_group(machine))
+    Daemon(f"{machine.name}-{name}").start([*_enter_mount_namespace(machine), *command], _daemon_group(machine))
 
 
 def stop_kubelet(machine: Machine) -> None:
@@ -95,9 +102,19 @@ def power_off(*machines: Machine) -> None:
 
     Their processes are stopped first, so that none of them can react to the steps that follow.
     """
-    cgroups.stop_all([machine.cgroup for machine in machines])
-    if network.exists():
-        network.disconnect(machines)
+    with attached_disks.unchanged():
+        cgroups.stop_all([machine.cgroup for machine in machines])
+        if network.exists():
+            network.disconnect(machines)
+        attached_disks.cut_power(machines)
+        _cut_power_of_local_disks(machines)
+        for machine in machines:
+            _kill_processes(machine)
+        attached_disks.wait_until_unmounted(machines)
+    wait_until_detached([disk for machine in machines for disk in _created_disks(machine)])
+
+
+def _cut_power_of_local_disks(machines: Sequence[Machine]) -> None:
     for machine in machines:
         process = containerd(machine).pid
         for disk in _created_disks(machine):
@@ -105,9 +122,6 @@ def power_off(*machines: Machine) -> None:
                 disk.thaw_orphaned()
             else:
                 disk.cut_power(process)
-    for machine in machines:
-        _kill_processes(machine)
-    wait_until_detached([disk for machine in machines for disk in _created_disks(machine)])
 
 
 def _kill_processes(machine: Machine) -> None:
@@ -117,7 +131,8 @@ def _kill_processes(machine: Machine) -> None:
     if network.exists():
         network.unplug_pods(machine)
     # A kubelet that finds the socket of a dead CSI driver ignores the next driver for up to two minutes.
-    (machine.directory / "kubelet/plugins_registry/csi.sock").unlink(missing_ok=True)
+    for socket in machine.plugin_sockets.glob("*.sock"):
+        socket.unlink()
     # Delete the state that a real host keeps in memory, and the stale IP address leases.
     for transient in ("containerd-state", "cni-leases", "containerd.sock", "containerd.sock.ttrpc"):
         path = machine.directory / transient
@@ -275,8 +290,12 @@ disabled_plugins = ["io.containerd.internal.v1.opt", "io.containerd.snapshotter.
     )
 
 
-def _write_kubelet_config(machine: Machine) -> Path:
-    identity = pki.KUBELETS[machine.number]
+def _kubelet_config_file(machine: Machine) -> Path:
+    return machine.directory / "kubelet.json"
+
+
+def _kubelet_config(machine: Machine) -> str:
+    identity, shape = pki.KUBELETS[machine.number], current_shape()
     config = {
         "apiVersion": "kubelet.config.k8s.io/v1beta1",
         "kind": "KubeletConfiguration",
@@ -310,9 +329,12 @@ def _write_kubelet_config(machine: Machine) -> Path:
         "evictionHard": {"memory.available": "1Mi", "nodefs.available": "0%", "imagefs.available": "0%"},
         "imageGCHighThresholdPercent": 100,
         "imageGCLowThresholdPercent": 99,
-        "nodeStatusUpdateFrequency": "3s",
+        "nodeStatusUpdateFrequency": f"{shape.status_seconds}s",
         "nodeLeaseDurationSeconds": 8,
         "serializeImagePulls": False,
         "shutdownGracePeriod": "0s",
     }
-    return put(machine.directory / "kubelet.json", json.dumps(config, indent=1))
+    if shape.allocatable_millicores is not None:
+        reserved = 1000 * (os.cpu_count() or 1) - shape.allocatable_millicores
+        config["systemReserved"] = {"cpu": f"{max(reserved, 0)}m"}
+    return json.dumps(config, indent=1)

@@ -5,11 +5,12 @@ from __future__ import annotations
 import json
 import re
 import socket
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from e2e.cluster.commands import attempt, inside, run
 from e2e.cluster.layout import (
+    ALL_MACHINES,
     API_ADDRESS,
     API_PORT,
     API_SERVICE_ADDRESS,
@@ -25,7 +26,6 @@ from e2e.cluster.layout import (
     VETH_INSIDE,
     VETH_OUTSIDE,
     Machine,
-    machines,
 )
 
 _TABLE = "ccf_faults"
@@ -34,12 +34,15 @@ _FAULT_RULES = f"""
 table inet {_TABLE} {{
   set partitioned {{ type ipv4_addr . ipv4_addr; }}
   set lost {{ type ipv4_addr; flags interval; }}
+  set isolated {{ type ipv4_addr; flags interval; }}
   set cut_api {{ type ipv4_addr; }}
   set cut_kubelets {{ type ipv4_addr; }}
   chain faults {{
     ip saddr . ip daddr @partitioned drop
     ip saddr @lost drop
     ip daddr @lost drop
+    ip saddr @isolated ip daddr != @isolated ip daddr != {HOST_ADDRESS} drop
+    ip daddr @isolated ip saddr != @isolated ip saddr != {HOST_ADDRESS} drop
     ip saddr @cut_api drop
     ip daddr @cut_api drop
     ip daddr @cut_kubelets tcp dport {KUBELET_PORT} drop
@@ -63,7 +66,7 @@ def create() -> None:
     run(["ip", "address", "add", f"{HOST_ADDRESS}/{LINK_PREFIX}", "dev", VETH_OUTSIDE])
     run(["ip", "link", "set", VETH_OUTSIDE, "up"])
     inner = [API_ADDRESS, DNS_ADDRESS]
-    inner += [address for machine in machines() for address in (machine.address, machine.api_address)]
+    inner += [address for machine in ALL_MACHINES for address in (machine.address, machine.api_address)]
     lines = [f"link set {link} up" for link in ("lo", VETH_INSIDE)]
     lines += [f"address add {address}/{LINK_PREFIX} dev {VETH_INSIDE}" for address in inner]
     run(["ip", "-netns", NETNS, "-batch", "-"], stdin="\n".join(lines))
@@ -129,6 +132,19 @@ def restore_api(machine: Machine) -> None:
         _reset_connections(machine)
 
 
+def isolate(machines: Sequence[Machine]) -> None:
+    """Cut these Kubernetes nodes off from the rest of the cluster. Their pods still reach each other and the host."""
+    _nft(f"add element inet {_TABLE} isolated {{ {', '.join(machine.pod_range for machine in machines)} }}")
+    for machine in machines:
+        cut_api(machine)
+
+
+def end_isolation(machine: Machine) -> None:
+    """Undo `isolate`. Does nothing if the Kubernetes node is not isolated."""
+    if _remove_elements({"isolated": machine.pod_range}):
+        restore_api(machine)
+
+
 def disconnect(machines: Iterable[Machine]) -> None:
     """Drop every packet from and to these Kubernetes nodes and their pods."""
     lost = ", ".join(f"{machine.pod_range}, {machine.address}, {machine.api_address}" for machine in machines)
@@ -147,6 +163,7 @@ def unplug_pods(machine: Machine) -> None:
 
 
 def reconnect(machine: Machine) -> None:
+    end_isolation(machine)
     for element in (machine.pod_range, machine.address, machine.api_address):
         _remove_elements({"lost": element})
     _reset_connections(machine)

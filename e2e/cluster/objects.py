@@ -1,4 +1,4 @@
-"""The cluster's initial objects: storage, the DNS Service, and the DNS server's RBAC permissions."""
+"""Creates the cluster's initial objects for storage and DNS, and deletes the objects of a removed Kubernetes node."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ from e2e.cluster.layout import (
     DNS_ADDRESS,
     DNS_SERVICE_ADDRESS,
     EXT4_STORAGE_CLASS,
+    PERMANENT_MACHINES,
     SMALL_STORAGE_CLASS,
     STORAGE_CLASS,
     VOLUME_SIZE,
     VOLUMES_PER_MACHINE,
     Machine,
-    machines,
 )
 
 HOST_NAME = "kubernetes.io/hostname"
@@ -31,11 +31,22 @@ def create_all(api: Api) -> None:
         ("/apis/storage.k8s.io/v1/storageclasses", _storage_class(EXT4_STORAGE_CLASS, default=False)),
     ):
         api.ensure(path, body)
-    for machine in machines():
+    for machine in PERMANENT_MACHINES:
         for number in range(1, VOLUMES_PER_MACHINE + 1):
             place = machine.volumes / f"{number:02d}"
             body = persistent_volume(f"{machine.name}-{number:02d}", machine, place, STORAGE_CLASS)
             api.ensure("/api/v1/persistentvolumes", body)
+
+
+def delete_node(api: Api, machine: Machine) -> None:
+    """Delete the Node, the pods and the attachments of a host that is off. Kubernetes would take minutes for that."""
+    api.delete(f"/api/v1/nodes/{machine.name}")
+    for pod in api.get(f"/api/v1/pods?fieldSelector=spec.nodeName={machine.name}")["items"]:
+        api.delete(f"/api/v1/namespaces/{pod['metadata']['namespace']}/pods/{pod['metadata']['name']}")
+    attachments = "/apis/storage.k8s.io/v1/volumeattachments"
+    for attachment in api.get(attachments)["items"]:
+        if attachment["spec"]["nodeName"] == machine.name:
+            api.delete(f"{attachments}/{attachment['metadata']['name']}")
 
 
 def _dns_role() -> Object:

@@ -13,11 +13,11 @@ from pathlib import Path
 from e2e.cluster.commands import run
 from e2e.cluster.files import put
 from e2e.cluster.layout import (
+    ALL_MACHINES,
     API_ADDRESS,
     API_PORT,
     API_SERVICE_ADDRESS,
     CLUSTER_DOMAIN,
-    machines,
     state_directory,
 )
 
@@ -47,7 +47,7 @@ API_SERVER = Identity(
         "IP:127.0.0.1",
         f"IP:{API_ADDRESS}",
         f"IP:{API_SERVICE_ADDRESS}",
-        *(f"IP:{machine.api_address}" for machine in machines()),
+        *(f"IP:{machine.api_address}" for machine in ALL_MACHINES),
         "DNS:kubernetes",
         "DNS:kubernetes.default",
         "DNS:kubernetes.default.svc",
@@ -67,7 +67,7 @@ KUBELETS = {
         "system:nodes",
         (f"IP:{machine.address}", f"DNS:{machine.name}"),
     )
-    for machine in machines()
+    for machine in ALL_MACHINES
 }
 
 

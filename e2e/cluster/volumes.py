@@ -11,7 +11,13 @@ from e2e.cluster import machine, objects
 from e2e.cluster.api import Api, Object
 from e2e.cluster.commands import run
 from e2e.cluster.disks import Disk
-from e2e.cluster.layout import EXT4_STORAGE_CLASS, SMALL_STORAGE_CLASS, SMALL_VOLUMES_PER_MACHINE, Machine, machines
+from e2e.cluster.layout import (
+    EXT4_STORAGE_CLASS,
+    PERMANENT_MACHINES,
+    SMALL_STORAGE_CLASS,
+    SMALL_VOLUMES_PER_MACHINE,
+    Machine,
+)
 from e2e.cluster.say import ClusterError
 
 _FILLER = "not-of-this-network"
@@ -69,7 +75,7 @@ def _volume_of(api: Api, namespace: str, claim: str) -> Object:
 
 def _machine_of(volume: Object) -> Machine:
     name = objects.machine_name_of(volume)
-    return next(one for one in machines() if one.name == name)
+    return next(one for one in PERMANENT_MACHINES if one.name == name)
 
 
 def offer_small(api: Api, size: str) -> list[str]:
@@ -79,7 +85,7 @@ def offer_small(api: Api, size: str) -> list[str]:
     """
     claimed = {v["metadata"]["name"] for v in api.get(_VOLUMES)["items"] if v["spec"].get("claimRef")}
     offered = []
-    for one in machines():
+    for one in PERMANENT_MACHINES:
         if not machine.is_running(one):
             continue
         for number in range(1, SMALL_VOLUMES_PER_MACHINE + 1):
@@ -93,7 +99,7 @@ def offer_small(api: Api, size: str) -> list[str]:
 
 def offer_ext4(api: Api) -> None:
     """Offer volumes that lose their unsynced writes in a power cut, on every Kubernetes node that is running."""
-    for one in filter(machine.is_running, machines()):
+    for one in filter(machine.is_running, PERMANENT_MACHINES):
         for disk in machine.disks(one):
             disk.create()
         machine.mount_disks(one)

@@ -1,67 +1,54 @@
-// A CSI driver for the test cluster: volumes and snapshots are directories that every machine reaches.
+// Two CSI drivers for the test cluster. One stores volumes and snapshots as directories that every machine reaches.
+// The other imitates the zonal disks of a cloud.
 //
-// It stands for the storage system alone. Provisioning, snapshots and mounts are driven by Kubernetes' own programs.
+// They stand for the storage system alone. Kubernetes' own programs decide when to provision, attach and mount.
 package main
 
 import (
-	"context"
 	"flag"
 	"log"
 	"net"
 	"os"
+	"time"
 
 	"github.com/container-storage-interface/spec/lib/go/csi"
 	"google.golang.org/grpc"
 	registration "k8s.io/kubelet/pkg/apis/pluginregistration/v1"
 )
 
-const name = "directories.e2e.ccf.dev"
-
 func main() {
+	kind := flag.String("kind", "", "the kind of volumes: directories or disks")
 	socket := flag.String("socket", "", "where to listen; for a machine, in its kubelet's plugins_registry")
 	root := flag.String("root", "", "the directory of all volumes and snapshots")
 	machine := flag.String("machine", "", "name of the machine that it mounts volumes on")
+	zone := flag.String("zone", "", "the zone of that machine")
+	var delays diskDelays
+	flag.DurationVar(&delays.create, "create-delay", 4*time.Second, "how long it takes to create a disk")
+	flag.DurationVar(&delays.attach, "attach-delay", 6*time.Second, "how long it takes to attach a disk")
+	flag.DurationVar(&delays.detach, "detach-delay", 10*time.Second, "how long it takes to detach a disk")
 	flag.Parse()
+
+	server := grpc.NewServer()
+	name := *kind + ".e2e.ccf.dev"
+	switch *kind {
+	case "directories":
+		csi.RegisterIdentityServer(server, identity{name: name})
+		csi.RegisterControllerServer(server, &directoryController{root: *root})
+		csi.RegisterNodeServer(server, directoryNode{root: *root, machine: *machine})
+	case "disks":
+		store := diskStore{root: *root}
+		csi.RegisterIdentityServer(server, identity{name: name, hasZones: true})
+		csi.RegisterControllerServer(server, diskController{store: store, delays: delays})
+		csi.RegisterNodeServer(server, diskNode{store: store, machine: *machine, zone: *zone})
+	default:
+		log.Fatalf("--kind must be directories or disks, not %q", *kind)
+	}
+	registration.RegisterRegistrationServer(server, registrar{name: name})
 
 	_ = os.Remove(*socket)
 	listener, err := net.Listen("unix", *socket)
 	if err != nil {
 		log.Fatal(err)
 	}
-	server := grpc.NewServer()
-	csi.RegisterIdentityServer(server, identity{})
-	csi.RegisterControllerServer(server, &controller{root: *root})
-	csi.RegisterNodeServer(server, node{root: *root, machine: *machine})
-	registration.RegisterRegistrationServer(server, registrar{})
 	log.Fatal(server.Serve(listener))
-}
-
-type identity struct {
-	csi.UnimplementedIdentityServer
-}
-
-func (identity) GetPluginInfo(context.Context, *csi.GetPluginInfoRequest) (*csi.GetPluginInfoResponse, error) {
-	return &csi.GetPluginInfoResponse{Name: name, VendorVersion: "1"}, nil
-}
-
-func (identity) Probe(context.Context, *csi.ProbeRequest) (*csi.ProbeResponse, error) {
-	return &csi.ProbeResponse{}, nil
-}
-
-func (identity) GetPluginCapabilities(context.Context, *csi.GetPluginCapabilitiesRequest) (*csi.GetPluginCapabilitiesResponse, error) {
-	service := &csi.PluginCapability_Service{Type: csi.PluginCapability_Service_CONTROLLER_SERVICE}
-	capability := &csi.PluginCapability{Type: &csi.PluginCapability_Service_{Service: service}}
-	return &csi.GetPluginCapabilitiesResponse{Capabilities: []*csi.PluginCapability{capability}}, nil
-}
-
-type registrar struct {
-	registration.UnimplementedRegistrationServer
-}
-
-func (registrar) GetInfo(context.Context, *registration.InfoRequest) (*registration.PluginInfo, error) {
-	return &registration.PluginInfo{Type: registration.CSIPlugin, Name: name, SupportedVersions: []string{"1.0.0"}}, nil
-}
-
-func (registrar) NotifyRegistrationStatus(context.Context, *registration.RegistrationStatus) (*registration.RegistrationStatusResponse, error) {
-	return &registration.RegistrationStatusResponse{}, nil
 }

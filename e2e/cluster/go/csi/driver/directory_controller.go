@@ -2,9 +2,7 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"sync"
 
@@ -12,26 +10,21 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
-// controller makes and removes the directories. The id of a volume or a snapshot is its name.
-type controller struct {
+// directoryController makes and removes the directories. The id of a volume or a snapshot is its name.
+type directoryController struct {
 	csi.UnimplementedControllerServer
 	root    string
 	copying sync.Mutex
 }
 
-func (*controller) ControllerGetCapabilities(context.Context, *csi.ControllerGetCapabilitiesRequest) (*csi.ControllerGetCapabilitiesResponse, error) {
-	response := &csi.ControllerGetCapabilitiesResponse{}
-	for _, kind := range []csi.ControllerServiceCapability_RPC_Type{
+func (*directoryController) ControllerGetCapabilities(context.Context, *csi.ControllerGetCapabilitiesRequest) (*csi.ControllerGetCapabilitiesResponse, error) {
+	return controllerCapabilities(
 		csi.ControllerServiceCapability_RPC_CREATE_DELETE_VOLUME,
 		csi.ControllerServiceCapability_RPC_CREATE_DELETE_SNAPSHOT,
-	} {
-		call := &csi.ControllerServiceCapability_Rpc{Rpc: &csi.ControllerServiceCapability_RPC{Type: kind}}
-		response.Capabilities = append(response.Capabilities, &csi.ControllerServiceCapability{Type: call})
-	}
-	return response, nil
+	), nil
 }
 
-func (c *controller) CreateVolume(_ context.Context, request *csi.CreateVolumeRequest) (*csi.CreateVolumeResponse, error) {
+func (c *directoryController) CreateVolume(_ context.Context, request *csi.CreateVolumeRequest) (*csi.CreateVolumeResponse, error) {
 	response := &csi.CreateVolumeResponse{Volume: &csi.Volume{
 		VolumeId:      request.Name,
 		CapacityBytes: request.CapacityRange.GetRequiredBytes(),
@@ -43,11 +36,11 @@ func (c *controller) CreateVolume(_ context.Context, request *csi.CreateVolumeRe
 	return response, os.MkdirAll(filepath.Join(c.root, request.Name), 0o755)
 }
 
-func (c *controller) DeleteVolume(_ context.Context, request *csi.DeleteVolumeRequest) (*csi.DeleteVolumeResponse, error) {
+func (c *directoryController) DeleteVolume(_ context.Context, request *csi.DeleteVolumeRequest) (*csi.DeleteVolumeResponse, error) {
 	return &csi.DeleteVolumeResponse{}, os.RemoveAll(filepath.Join(c.root, request.VolumeId))
 }
 
-func (c *controller) CreateSnapshot(_ context.Context, request *csi.CreateSnapshotRequest) (*csi.CreateSnapshotResponse, error) {
+func (c *directoryController) CreateSnapshot(_ context.Context, request *csi.CreateSnapshotRequest) (*csi.CreateSnapshotResponse, error) {
 	snapshot := &csi.Snapshot{
 		SnapshotId:     request.Name,
 		SourceVolumeId: request.SourceVolumeId,
@@ -57,12 +50,12 @@ func (c *controller) CreateSnapshot(_ context.Context, request *csi.CreateSnapsh
 	return &csi.CreateSnapshotResponse{Snapshot: snapshot}, c.copy(request.SourceVolumeId, request.Name)
 }
 
-func (c *controller) DeleteSnapshot(_ context.Context, request *csi.DeleteSnapshotRequest) (*csi.DeleteSnapshotResponse, error) {
+func (c *directoryController) DeleteSnapshot(_ context.Context, request *csi.DeleteSnapshotRequest) (*csi.DeleteSnapshotResponse, error) {
 	return &csi.DeleteSnapshotResponse{}, os.RemoveAll(filepath.Join(c.root, request.SnapshotId))
 }
 
 // copy makes a directory like another, unless it is there: calls are repeated. It gets its name once it is whole.
-func (c *controller) copy(from, to string) error {
+func (c *directoryController) copy(from, to string) error {
 	c.copying.Lock()
 	defer c.copying.Unlock()
 	target, partial := filepath.Join(c.root, to), filepath.Join(c.root, "partial")
@@ -72,8 +65,8 @@ func (c *controller) copy(from, to string) error {
 	if err := os.RemoveAll(partial); err != nil {
 		return err
 	}
-	if output, err := exec.Command("cp", "--archive", filepath.Join(c.root, from), partial).CombinedOutput(); err != nil {
-		return fmt.Errorf("%w: %s", err, output)
+	if _, err := run("cp", "--archive", filepath.Join(c.root, from), partial); err != nil {
+		return err
 	}
 	return os.Rename(partial, target)
 }

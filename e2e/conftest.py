@@ -77,6 +77,15 @@ def other_setting(environment: Environment, request: pytest.FixtureRequest) -> I
     yield from _namespace(environment, request)
 
 
+@pytest.fixture
+def cloud_setting(environment: Environment, request: pytest.FixtureRequest) -> Iterator[Setting]:
+    """Like `setting`, but the cluster has two Kubernetes nodes in each zone during the test."""
+    with environment.setting.faults.cloud_hosts(environment.operator_image, environment.setting.image):
+        for setting in _namespace(environment, request):
+            yield setting
+        _remove(setting.kubectl, {setting.kubectl.namespace})  # Its pods must stop before their hosts are removed.
+
+
 def _namespace(environment: Environment, request: pytest.FixtureRequest) -> Iterator[Setting]:
     name = re.sub(r"[^a-z0-9]+", "-", request.node.name.lower()).strip("-")[:40].strip("-")
     setting = environment.in_namespace(f"e2e-{name}-{secrets.token_hex(2)}")

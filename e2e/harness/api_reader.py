@@ -41,9 +41,10 @@ API_PREFIXES = {
     "poddisruptionbudgets": "apis/policy/v1",
     "pods": CORE,
     "services": CORE,
+    "volumeattachments": "apis/storage.k8s.io/v1",
     "volumesnapshots": "apis/snapshot.storage.k8s.io/v1",
 }
-CLUSTER_SCOPED = {"namespaces", "nodes", "persistentvolumes"}
+CLUSTER_SCOPED = {"namespaces", "nodes", "persistentvolumes", "volumeattachments"}
 SHORT = {"pvc": "persistentvolumeclaims", "pv": "persistentvolumes"}
 
 

@@ -5,8 +5,9 @@ from __future__ import annotations
 import re
 import subprocess
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
+from dataclasses import dataclass
 from typing import Protocol
 
 from e2e.harness.kubectl import Kubectl
@@ -25,6 +26,21 @@ class Direct:
     @contextmanager
     def to(self, kubectl: Kubectl, pod: str, port: int) -> Iterator[str]:
         yield f"{kubectl.get('pod', pod)['status']['podIP']}:{port}"
+
+
+@dataclass(frozen=True)
+class Remembered:
+    """Pods are reached by the addresses that they had earlier, even after Kubernetes has deleted them."""
+
+    addresses: Mapping[str, str]
+
+    @classmethod
+    def of(cls, kubectl: Kubectl, pods: Iterable[str]) -> Remembered:
+        return cls({pod: kubectl.get("pod", pod)["status"]["podIP"] for pod in pods})
+
+    @contextmanager
+    def to(self, kubectl: Kubectl, pod: str, port: int) -> Iterator[str]:
+        yield f"{self.addresses[pod]}:{port}"
 
 
 class Forwarded:

@@ -59,8 +59,9 @@ def _kubectl(item: pytest.Item) -> Kubectl | None:
     A scenario that follows a page without the `setting` fixture names its namespace in `NAMESPACE`.
     """
     fixtures = getattr(item, "funcargs", {})
-    if "setting" in fixtures:
-        return fixtures["setting"].kubectl
+    for name in ("setting", "cloud_setting"):
+        if name in fixtures:
+            return fixtures[name].kubectl
     if "environment" in fixtures:
         return fixtures["environment"].setting.kubectl.within(getattr(item.module, "NAMESPACE", "default"))
     return None

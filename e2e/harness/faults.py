@@ -13,6 +13,7 @@ from typing import Protocol
 
 import pytest
 
+from e2e.cluster.layout import CLOUD_SHAPE, DEFAULT_SHAPE, PROXY_MACHINE, Shape
 from e2e.harness.kubectl import Kubectl, KubectlFailed
 
 CLUSTER = Path(__file__).parents[1] / "cluster" / "cluster"
@@ -80,6 +81,15 @@ class Faults(Protocol):
     def put_out_of_service(self, kubectl: Kubectl, machine: str) -> None:
         """Add the out-of-service taint, with which an administrator declares that a Kubernetes node stays off."""
 
+    def isolate_hosts(self, *machines: str) -> None:
+        """Cut these Kubernetes nodes off from the cluster. Their pods still reach each other and this computer."""
+
+    def delete_nodes(self, kubectl: Kubectl, *machines: str) -> None:
+        """Delete these Node objects, as a cloud controller does. This does not stop their hosts."""
+
+    def cloud_hosts(self, *images: str, shape: Shape = CLOUD_SHAPE) -> AbstractContextManager[None]:
+        """Provide two Kubernetes nodes in each zone during the block. The added ones get these images."""
+
     def no_new_pods(self, kubectl: Kubectl, *machines: str) -> AbstractContextManager[None]:
         """Keep new pods off these Kubernetes nodes during the block. Unlike a cordon, this does not signal a drain."""
 
@@ -97,6 +107,9 @@ class Faults(Protocol):
 
     def ext4_volumes(self) -> str:
         """Offer volumes that lose their unsynced writes in a power cut, and return their StorageClass."""
+
+    def zonal_disks(self) -> str:
+        """Offer zonal disks that attach to one Kubernetes node after a delay, and return their StorageClass."""
 
     def csi_classes(self) -> tuple[str, str]:
         """Provide volumes that support snapshots, and return their StorageClass and VolumeSnapshotClass."""
@@ -129,7 +142,7 @@ class Faults(Protocol):
         """Remove each file that matches."""
 
     def heal(self) -> None:
-        """Undo all remaining power cuts, freezes and network faults."""
+        """Undo all remaining power cuts, freezes, network faults and deletions of Nodes."""
 
     def recycle_volumes(self) -> None:
         """Make the volumes of deleted PVCs available again."""
@@ -147,6 +160,8 @@ class LocalCluster(SharedClusterGuard):
     """The namespaces that have a partition."""
     _cut: bool = False
     _off: set[str] = field(default_factory=set)
+    _needs_reboot: set[str] = field(default_factory=set)
+    """The Kubernetes nodes that are isolated, or whose Node was deleted."""
     _out_of_service: dict[str, Kubectl] = field(default_factory=dict)
 
     def kill_process(self, kubectl: Kubectl, *pods: str, container: str = "ccf") -> None:
@@ -203,6 +218,27 @@ class LocalCluster(SharedClusterGuard):
         kubectl.run("taint", "node", machine, OUT_OF_SERVICE)
         self._out_of_service[machine] = kubectl
 
+    def isolate_hosts(self, *machines: str) -> None:
+        self.require_alone("an isolated Kubernetes node")
+        self._needs_reboot.update(machines)
+        _cluster("machine", "isolate", ",".join(machines))
+
+    def delete_nodes(self, kubectl: Kubectl, *machines: str) -> None:
+        self.require_alone("a deleted Node")
+        if PROXY_MACHINE.name in machines:
+            raise ValueError(f"the service proxy of the test cluster needs the Node {PROXY_MACHINE.name}")
+        self._needs_reboot.update(machines)
+        kubectl.delete("node", machines)
+
+    @contextmanager
+    def cloud_hosts(self, *images: str, shape: Shape = CLOUD_SHAPE) -> Iterator[None]:
+        self.require_alone("another shape of the cluster")
+        try:
+            _cluster("shape", shape.name, *(f"--image={image}" for image in images))
+            yield
+        finally:
+            _cluster("shape", DEFAULT_SHAPE.name)
+
     @contextmanager
     def no_new_pods(self, kubectl: Kubectl, *machines: str) -> Iterator[None]:
         self.require_alone("a NoSchedule taint")
@@ -231,6 +267,9 @@ class LocalCluster(SharedClusterGuard):
 
     def ext4_volumes(self) -> str:
         return _cluster("volume", "ext4").strip()
+
+    def zonal_disks(self) -> str:
+        return _cluster("volume", "zonal").strip()
 
     def csi_classes(self) -> tuple[str, str]:
         name = _cluster("volume", "csi").strip()
@@ -267,6 +306,9 @@ class LocalCluster(SharedClusterGuard):
         for kubectl, claim in list(self._frozen_disks):
             with suppress(RuntimeError):  # Its PVC is gone, so `recycle_volumes` thaws it.
                 self.thaw_disk(kubectl, claim)
+        if self._needs_reboot:
+            self.power_off(*self._needs_reboot)
+            self._needs_reboot.clear()
         for machine in sorted(self._off):
             self.power_on(machine)
         self.heal_partitions()
@@ -333,6 +375,15 @@ class ExistingCluster(SharedClusterGuard):
     def put_out_of_service(self, kubectl: Kubectl, machine: str) -> None:
         pytest.skip("Kubernetes nodes cannot be powered off on this cluster")
 
+    def isolate_hosts(self, *machines: str) -> None:
+        pytest.skip("Kubernetes nodes cannot be isolated on this cluster")
+
+    def delete_nodes(self, kubectl: Kubectl, *machines: str) -> None:
+        pytest.skip("Nodes are not deleted on this cluster")
+
+    def cloud_hosts(self, *images: str, shape: Shape = CLOUD_SHAPE) -> AbstractContextManager[None]:
+        pytest.skip("Kubernetes nodes cannot be added to this cluster")
+
     def no_new_pods(self, kubectl: Kubectl, *machines: str) -> AbstractContextManager[None]:
         pytest.skip("Kubernetes nodes are not tainted on this cluster")
 
@@ -359,6 +410,9 @@ class ExistingCluster(SharedClusterGuard):
 
     def ext4_volumes(self) -> str:
         pytest.skip("volumes cannot lose their unsynced writes on this cluster")
+
+    def zonal_disks(self) -> str:
+        pytest.skip("the zonal disks of the local test cluster are not available on this cluster")
 
     def csi_classes(self) -> tuple[str, str]:
         if not {"STORAGE_CLASS", "SNAPSHOT_CLASS"} <= os.environ.keys():

@@ -60,6 +60,12 @@ class Operator:
         """Return the name of the pod that holds the Lease."""
         return str(self.kubectl.get("lease", f"{DEPLOYMENT}-leader")["spec"]["holderIdentity"])
 
+    def move_to(self, machine: str) -> None:
+        """Place every replica on this Kubernetes node."""
+        for pod in self._pods():
+            if self._machine_of(pod) != machine:
+                self._replace(pod, *self.kubectl.names("nodes") - {machine})
+
     def move_leader_to(self, machine: str) -> str:
         """Place the leader on this Kubernetes node and the passive replica on another. Return the leader's pod."""
         leader = eventually("one of the pods leads", self._leading_pod, within=30)

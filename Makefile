@@ -203,8 +203,9 @@ bench-power-cut: $(STAMP) ## Compare recoveries of empty and long ledgers after 
 bench-lost-host: $(STAMP) ## Compare an ordinary recovery with one while a host stays down. RUNS=n repeats each (default 3)
 	$(BIN)/python -m e2e.bench.lost_host $(if $(RUNS),--runs $(RUNS))
 
-bench-client-outage: $(STAMP) ## Measure what the example client sees in rollouts, drains, crashes, hangs, power cuts and with a silent webhook. RUNS=3 EVENTS="drain majority-crash" WAIT=2m EARLIER_OPERATOR=DIRECTORY
-	$(BIN)/python -m e2e.bench.client_outage $(if $(RUNS),--runs $(RUNS)) $(if $(WAIT),--wait $(WAIT)) $(if $(EVENTS),--events $(EVENTS))
+bench-client-outage: $(STAMP) ## Measure what the example client sees in rollouts, drains, crashes, hangs, power cuts and with a silent webhook. RUNS=3 EVENTS="drain majority-crash" WAIT=2m DISKS=zonal SMALL_HOSTS=1 EARLIER_OPERATOR=DIRECTORY
+	$(BIN)/python -m e2e.bench.client_outage $(if $(RUNS),--runs $(RUNS)) $(if $(WAIT),--wait $(WAIT)) $(if $(EVENTS),--events $(EVENTS)) \
+		$(if $(DISKS),--disks $(DISKS)) $(if $(SMALL_HOSTS),--small-hosts)
 
 bench-used-volumes: $(STAMP) ## Compare recoveries of a long ledger with spare volumes and of new networks, with a lost host or a skipped primary. SIZE=1GB RUNS=3
 	$(BIN)/python -m e2e.bench.used_volumes $(if $(SIZE),--size $(SIZE)) $(if $(RUNS),--runs $(RUNS))

@@ -12,17 +12,20 @@ import sys
 import time
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from contextlib import ExitStack
+from contextlib import AbstractContextManager, ExitStack, nullcontext
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
+from ccf_operator.api.pod_settings import Spread
 from e2e.bench.earlier_operator import alternating_runs, earlier_operator
 from e2e.bench.filled_network import new_network, report
+from e2e.cluster.layout import CLOUD_SHAPE, SMALL_CLOUD_SHAPE
 from e2e.harness import client_events
+from e2e.harness.attachments import recording_detaches
 from e2e.harness.environment import Environment
 from e2e.harness.example_clients import Application, Connections, running_application
-from e2e.harness.network import Network
+from e2e.harness.network import Network, Setting
 from e2e.harness.recommended_setup import open_recommended
 from e2e.harness.running_agents import documented_settings, running_agents
 from e2e.harness.waiting import NeverHappened
@@ -46,6 +49,25 @@ QUIET_WRITES = range(40, 60)
 
 def measure(environment: Environment, options: argparse.Namespace) -> Iterator[str]:
     """Yield the results of each event. Each run has its own network."""
+    with _hosts(environment, options):
+        yield from _measure_runs(environment, options)
+
+
+def _hosts(environment: Environment, options: argparse.Namespace) -> AbstractContextManager[None]:
+    if options.disks == "local":
+        return nullcontext()
+    shape = SMALL_CLOUD_SHAPE if options.small_hosts else CLOUD_SHAPE
+    return environment.setting.faults.cloud_hosts(environment.operator_image, environment.setting.image, shape=shape)
+
+
+def _open(setting: Setting, options: argparse.Namespace) -> Network:
+    if options.disks == "local":
+        return open_recommended(setting)
+    disks = setting.faults.zonal_disks()
+    return open_recommended(setting, storage_class=disks, host_spread=Spread.REQUIRED, has_requests=options.small_hosts)
+
+
+def _measure_runs(environment: Environment, options: argparse.Namespace) -> Iterator[str]:
     for run, is_earlier in alternating_runs(options.runs):
         if not is_earlier:
             yield from _measure_run(environment, options, f"run {run}")
@@ -61,14 +83,20 @@ def measure(environment: Environment, options: argparse.Namespace) -> Iterator[s
 def _measure_run(environment: Environment, options: argparse.Namespace, title: str) -> Iterator[str]:
     with new_network(environment) as unused, ExitStack() as stack:
         stack.callback(unused.setting.faults.heal)
-        network = open_recommended(unused.setting)
+        network = _open(unused.setting, options)
         network.write()
         changes = {"oldServiceDownFor": options.wait} if options.wait else {}
         stack.enter_context(running_agents(network, **documented_settings(network) | changes))
         applications = [stack.enter_context(running_application(network, one)) for one in Connections]
         for event in options.events:
             yield f"{title}, {event}:"
-            yield from _measure_event(network, applications, event)
+            _wait_until_quiet(network, applications[0])
+            if options.disks == "local":
+                yield from _measure_event(network, applications, event)
+                continue
+            with recording_detaches(network.kubectl) as detached:
+                yield from _measure_event(network, applications, event)
+            yield f"  disks detached: {_tally(sorted(f'{one.claim} from {one.host}' for one in detached))}"
         network.client.committed += [entry for one in applications for entry in one.committed()]
         if missing := network.missing():
             raise RuntimeError(f"committed before, missing now: {missing}")
@@ -76,7 +104,6 @@ def _measure_run(environment: Environment, options: argparse.Namespace, title: s
 
 
 def _measure_event(network: Network, applications: Sequence[Application], event: str) -> Iterator[str]:
-    _wait_until_quiet(network, applications[0])
     began = time.time()
     notes = EVENTS[event](network)
     ended = time.time()
@@ -110,5 +137,9 @@ if __name__ == "__main__":
     parser.add_argument("--runs", type=int, choices=range(1, 10), default=3, help="networks for each operator")
     parser.add_argument("--events", nargs="+", choices=EVENTS, default=list(EVENTS), help="in the order to run them")
     parser.add_argument("--wait", help="the agents' oldServiceDownFor, such as 2m (default: the manual's)")
+    parser.add_argument("--disks", choices=("local", "zonal"), default="local", help="zonal disks come with six hosts")
+    parser.add_argument("--small-hosts", action="store_true", help="use init's requests, on hosts that fit one node")
     given = parser.parse_args()
+    if given.small_hosts and given.disks != "zonal":
+        parser.error("--small-hosts requires --disks zonal")
     sys.exit(report(lambda environment: measure(environment, given)))

@@ -19,6 +19,7 @@ def recommended_network(
     nodes: int = Network.nodes,
     storage_class: str | None = None,
     host_spread: Spread = Spread.PREFERRED,
+    has_requests: bool = False,
 ) -> Network:
     """Return a network with three members and the built-in constitution. It is not created yet.
 
@@ -44,7 +45,8 @@ def recommended_network(
     )
     spec = network_manifest(blueprint)["spec"]
     spec["pods"]["hostSpread"] = host_spread.value
-    del spec["pods"]["resources"]
+    if not has_requests:
+        del spec["pods"]["resources"]
     del spec["deletionProtection"]
     return Network(setting, nodes=nodes, consortium=consortium, spec=spec)
 
@@ -73,13 +75,16 @@ def open_recommended(
     nodes: int = Network.nodes,
     storage_class: str | None = None,
     host_spread: Spread = Spread.PREFERRED,
+    has_requests: bool = False,
 ) -> Network:
     """Open the recommended network in the setting's namespace, with active members and the journal application.
 
     The default StorageClass is the local test cluster's with ext4, which `Synchronous` durability needs.
     """
     storage_class = storage_class or setting.faults.ext4_volumes()
-    network = recommended_network(setting, nodes=nodes, storage_class=storage_class, host_spread=host_spread)
+    network = recommended_network(
+        setting, nodes=nodes, storage_class=storage_class, host_spread=host_spread, has_requests=has_requests
+    )
     network.kubectl.apply(*operator_member_objects(network))
     network.open()
     network.kubectl.run(

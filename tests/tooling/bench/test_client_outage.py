@@ -26,7 +26,7 @@ class Cluster:
         yield f"{title} on {self.installed}"
 
     def measure(self, runs: int) -> list[str]:
-        return list(client_outage.measure(None, Namespace(runs=runs)))
+        return list(client_outage.measure(None, Namespace(runs=runs, disks="local")))
 
 
 @pytest.fixture

@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 from argparse import Namespace
+from contextlib import contextmanager
 
 import pytest
 
 from e2e.bench import client_outage, earlier_operator
+from e2e.harness.environment import Environment
+from e2e.harness.kubectl import Kubectl
+from e2e.harness.network import Setting
 from e2e.harness.waiting import NeverHappened
 
 
@@ -15,10 +19,17 @@ class Cluster:
 
     def __init__(self) -> None:
         self.installed = "current"
+        self.hosts = None
         self.errors: dict[str, Exception] = {}
 
     def install(self, operator: str) -> None:
         self.installed = operator
+
+    @contextmanager
+    def cloud_hosts(self, *images, shape):
+        self.hosts = shape.name, images
+        yield
+        self.hosts = None
 
     def run(self, _environment, _options, title):
         if self.installed in self.errors:
@@ -66,3 +77,14 @@ def test_other_failures_stop_the_benchmark_and_leave_the_current_operator(cluste
     with pytest.raises(type(error)):
         cluster.measure(runs=1)
     assert cluster.installed == "current"
+
+
+@pytest.mark.parametrize(("small_hosts", "shape"), [(False, "cloud"), (True, "small-cloud")])
+def test_zonal_disks_have_their_hosts_during_all_runs(cluster, small_hosts, shape) -> None:
+    setting = Setting(Kubectl("unused", "unused", "bench"), None, cluster, "ccf:1")
+    options = Namespace(runs=2, disks="zonal", small_hosts=small_hosts)
+
+    hosts = [cluster.hosts for _ in client_outage.measure(Environment(setting, "helm", "operator:1"), options)]
+
+    assert hosts == [(shape, ("operator:1", "ccf:1"))] * 4
+    assert cluster.hosts is None

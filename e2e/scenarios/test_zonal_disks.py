@@ -43,7 +43,7 @@ def test_no_disk_is_detached_when_a_majority_crashes_on_healthy_hosts(cloud_sett
     assert bank.missing() == []
 
 
-@pytest.mark.extended(minutes=11)
+@pytest.mark.extended(minutes=10)
 def test_service_reopens_unattended_after_two_hosts_die_and_their_nodes_are_deleted(cloud_setting, operator, measured):
     bank, faults = _open_for_deleted_hosts(cloud_setting, operator), cloud_setting.faults
     with _agents_and_client(bank) as application:
@@ -68,7 +68,7 @@ def test_service_reopens_unattended_after_two_hosts_die_and_their_nodes_are_dele
     assert bank.missing() == []
 
 
-@pytest.mark.extended(minutes=6)
+@pytest.mark.extended(minutes=4)
 def test_commits_of_deleted_hosts_that_keep_running_survive_the_recovery(cloud_setting, operator, measured):
     bank, faults = _open_for_deleted_hosts(cloud_setting, operator), cloud_setting.faults
     with _agents_and_client(bank) as application, _direct_writer(bank, majority := bank.majority()) as old_client:

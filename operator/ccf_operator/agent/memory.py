@@ -22,7 +22,7 @@ class Memory:
     """Holds times of the monotonic clock. A process starts with `Memory()`."""
 
     silent_since: Mapping[str, float] = field(default_factory=dict)
-    """For the key of each service that does not answer, the first of the consecutive polls that did not find it.
+    """For the key of each service that does not answer, the first of the consecutive probes that did not find it.
 
     It moves forward by any time in which the agent did not poll.
     """
@@ -46,7 +46,8 @@ def note_probes(memory: Memory, observation: Observation) -> Memory:
     at, summary = observation.at, _latest_summary(observation)
     key = summary.identity.key if summary else None
     silent = (each for each, addresses in observation.answering.items() if not addresses and each != key)
-    since = {each: min(memory.silent_since.get(each, at) + observation.unobserved, at) for each in silent}
+    asked_at = at - observation.probed_for
+    since = {each: min(memory.silent_since.get(each, asked_at) + observation.unobserved, at) for each in silent}
     return replace(memory, silent_since=since)
 
 

@@ -64,6 +64,8 @@ class Observation:
     """Whether the node is behind the witnessed transaction, so that it cannot confirm the agent's record."""
     unobserved: float = 0.0
     """The seconds by which this poll is overdue, for example because the process was suspended."""
+    probed_for: float = 0.0
+    """For how many seconds before `at` the probes had waited for an answer, if they ran before a connection."""
     descent: Finding | None = None
     """The result of `check_descent`, if the agent has missed a service."""
     unprobed: tuple[str, ...] = ()

@@ -90,10 +90,14 @@ async def _probing_meanwhile(
     async def keep_probing() -> None:
         while True:
             await asyncio.sleep(SLOW_CONNECTION)
+            started = time.monotonic()
             answering, unprobed = await probe_services(plan_reads(state, None).probe, sites, None)
+            at = time.monotonic()
+            # A probe takes longer than its timeout only if the process did not run, and so could not hear an answer.
+            probed_for = min(at - started, reading.PROBE_TIMEOUT)
             # A doubt about the proxy resets no timer here, because only the poll's own connection can remove it.
             if not unprobed or any(answering.values()):
-                on_probes(Observation(time.monotonic(), answering=answering))
+                on_probes(Observation(at, answering=answering, probed_for=probed_for))
 
     probing = asyncio.create_task(keep_probing())
     try:

@@ -3,14 +3,19 @@
 from __future__ import annotations
 
 import asyncio
+from types import SimpleNamespace
 from unittest.mock import AsyncMock
 
 import pytest
 
+from ccf_operator.agent import observing
 from ccf_operator.agent import sites as sites_module
+from ccf_operator.agent.memory import Memory, note_probes
+from ccf_operator.agent.observation import Observation
 from ccf_operator.agent.observing import probe_services
 from ccf_operator.agent.sites import Sites
 from ccf_operator.member import reading
+from ccf_operator.member.agent_state import State
 from support.consortium import views
 
 URL = "https://bank.example"
@@ -67,3 +72,25 @@ async def test_an_unexpected_error_in_a_probe_does_not_cancel_the_loop_of_the_ag
     with pytest.RaisesGroup(ZeroDivisionError):
         await probe_services([OLD], sites, None)
     assert asyncio.current_task().cancelling() == 0
+
+
+@pytest.mark.parametrize(("probe_takes", "counted"), [(0.0, 0.0), (2.0, 2.0), (3.0, 3.0), (600.0, 3.0)])
+async def test_wait_includes_the_first_unanswered_probe_but_no_suspension(sites, monkeypatch, probe_takes, counted):
+    clock, probes = SimpleNamespace(now=100.0), asyncio.Queue()
+
+    async def is_answering(*_, **__):
+        clock.now += probe_takes
+        return False
+
+    monkeypatch.setattr(reading, "is_answering", is_answering)
+    monkeypatch.setattr(observing, "time", SimpleNamespace(monotonic=lambda: clock.now))
+    monkeypatch.setattr(observing, "SLOW_CONNECTION", 0)
+    async with observing._probing_meanwhile(sites, State(views.witnessed("old")), probes.put_nowait):
+        first = await probes.get()
+    assert note_probes(Memory(), first).silent_for(OLD.key, first.at) == counted
+
+
+def test_slow_probe_does_not_move_a_running_wait_or_start_one_for_a_service_that_answered():
+    running = Memory(silent_since={OLD.key: 99.0})
+    assert note_probes(running, Observation(100.0, answering={OLD.key: ()}, probed_for=3.0)) == running
+    assert note_probes(running, Observation(100.0, answering={OLD.key: (URL,)}, probed_for=3.0)) == Memory()

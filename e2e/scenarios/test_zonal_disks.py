@@ -30,16 +30,22 @@ RELEASE_TIMEOUT = 600
 """Kubernetes removes the pods of a deleted Node after about a minute, and detaches their disks six minutes later."""
 
 
-def test_no_disk_is_detached_when_a_majority_crashes_on_healthy_hosts(cloud_setting, measured):
+def test_disks_stay_on_their_hosts_when_a_majority_crashes_on_healthy_hosts(cloud_setting, measured):
     bank = _open(cloud_setting)
     with _agents_and_client(bank) as application:
-        assert {one.claim for one in attachments(bank.kubectl)} == bank.volumes()
+        attached = attachments(bank.kubectl)
+        assert {one.claim for one in attached} == bank.volumes()
+        survivors = {bank.volume_of(node) for node in set(bank.serving()) - set(bank.majority())}
         began = time.time()
         with recording_detaches(bank.kubectl) as detached:
             crash_majority(bank)
             application.wait_for_commits(2, sent_after=time.time())
         measured("longest gap", f"{application.longest_gap(began):.1f} s")
-    assert detached == set()
+        measured("disks detached", len(detached))
+    # A survivor's disk has no pod for about 0.1 s. If its kubelet reports just then, Kubernetes detaches the disk, and
+    # attaches it to the same host again.
+    assert detached <= {one for one in attached if one.claim in survivors}
+    assert {(one.claim, one.host) for one in attachments(bank.kubectl)} == {(one.claim, one.host) for one in attached}
     assert bank.missing() == []
 
 

@@ -137,3 +137,11 @@ def test_disk_of_a_host_whose_node_exists_is_not_called_held():
     run_for(history, 90, 10)
     assert "Multi-Attach" in history.status.message
     assert "deleted Node" not in history.status.message
+
+
+def test_approval_asks_whether_the_vms_of_the_deleted_nodes_are_off():
+    history = after_deletion()
+    run_for(history, 600, 20)
+    assert history.status.reason == Reason.APPROVAL_REQUIRED
+    warning, _ = history.status.next_step.split("kubectl ccf recovery approve")
+    assert "VMs of the deleted Nodes are off (m0, m1)" in warning

@@ -88,7 +88,8 @@ def remaining_steps() -> list[str]:
         "Schedule backups. See docs/operate/back-up-and-restore.md.",
         "Run a drill, which also tests the image's shell. See docs/operate/run-a-drill.md.",
         "Decide whether a recovery may continue after your cloud deletes the Nodes of a majority. It waits for you "
-        "unless you add standingApproval.deletedHostsCannotWrite. See docs/operate/unattended-recovery.md.",
+        "unless you add spec.recovery.standingApproval.deletedHostsCannotWrite. See "
+        "docs/operate/unattended-recovery.md.",
         "Decide whether a recovery may continue without the disks of destroyed Kubernetes nodes. That can lose "
         "committed transactions, so it waits for you unless you add standingApproval.outOfService. See "
         "docs/operate/unattended-recovery.md.",

@@ -12,8 +12,10 @@ from ccf_operator.cli.display.status_text import labelled_paragraphs
 from ccf_operator.domain.presentation.availability import fails_clients_despite_quorum
 from ccf_operator.domain.presentation.conditions import ConditionType
 from ccf_operator.domain.presentation.durability_summary import DURABILITY_PROBLEMS
+from ccf_operator.domain.presentation.volume_summary import ExpansionReason
 
 _INCIDENT_PHASES = (Phase.DEGRADED, Phase.RECOVERING, Phase.AWAITING_MEMBERS, Phase.BLOCKED)
+_STUCK_EXPANSIONS = (ExpansionReason.REFUSED, ExpansionReason.FAILED, ExpansionReason.REMOUNT_REQUIRED)
 
 _CAN_WAIT: dict[str, str] = {
     ConditionType.VERSION_OUTDATED: "the CCF version is outdated",
@@ -59,6 +61,7 @@ def _is_warning(condition: Condition) -> bool:
     return (
         (condition.type == ConditionType.VERSION_OUTDATED and condition.status == "True")
         or (condition.type == ConditionType.VOLUME_FILLING and condition.status == "True")
+        or (condition.type == ConditionType.VOLUMES_EXPANDING and condition.reason in _STUCK_EXPANSIONS)
         or (condition.type == ConditionType.DURABLE and condition.reason in DURABILITY_PROBLEMS)
         or (condition.type == ConditionType.SERVICES_READY and condition.status == "False")
         or (condition.type == ConditionType.EVICTION_PROTECTED and condition.status == "False")

@@ -23,7 +23,11 @@ from ccf_operator.domain.recovery.data_loss.coverage import unread_archive
 from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.domain.recovery.stakes import Stakes
 from ccf_operator.domain.recovery.stalled_candidates import ExclusionRisk, judge_exclusion
-from ccf_operator.domain.recovery.standing_approval import accepted_losses, may_apply_at_deadline
+from ccf_operator.domain.recovery.standing_approval import (
+    accepted_losses,
+    may_apply_at_deadline,
+    nodes_on_deleted_hosts,
+)
 from ccf_operator.domain.sentences import join_sentences
 
 WAIT = "The operator checks again automatically, and you lose no data by waiting."
@@ -117,8 +121,8 @@ def of_detaching(stakes: Stakes) -> Consequence:
     """Return what can be lost by deleting the VolumeAttachment of a deleted Node."""
     return Harmful(
         describe_waiting(stakes),
-        "A VM that still runs loses its disk while it writes, which can damage the ledger. Never remove the finalizer "
-        "of a VolumeAttachment, because two hosts could then write to the disk.",
+        "Deleting the VolumeAttachment of a VM that still runs can damage the ledger. Never remove its finalizer, "
+        "because two hosts could then write to the disk.",
     )
 
 
@@ -237,6 +241,8 @@ def _risks_of_choice(stakes: Stakes, attempt: Attempt) -> Iterator[str]:
         yield f"Approving recovers the ledger{end}. You permanently lose any committed transactions that it lacks."
     elif stakes.recovery.trust_machine_disks and attempt.lossless_since is None:
         yield "Because spec.recovery.trustMachineDisks is set, the ledger may lack writes that a disk lost."
+    if hosts := sorted({one.machine.name for one in nodes_on_deleted_hosts(stakes.status, attempt) if one.machine}):
+        yield f"Make sure that the VMs of the deleted Nodes are off ({', '.join(hosts)}). Otherwise, {_FORK}."
     if unread_archive(attempt) is not None:
         yield "The archive was not read, so you also lose the transactions that only the archive has."
     if stakes.status.adopted is not None and stakes.status.promotion is None:

@@ -110,7 +110,7 @@ def may_apply_at_deadline(status: NetworkStatus, recovery: Recovery) -> bool:
         return False
     if attempt.phase is AttemptPhase.AWAITING_APPROVAL:
         return attempt.reason is Reason.APPROVAL_REQUIRED and _archive_wait_ends_at(attempt) is not None
-    return standing.out_of_service is not None and not _nodes_on_deleted_hosts(status, attempt)
+    return standing.out_of_service is not None and not nodes_on_deleted_hosts(status, attempt)
 
 
 def _is_automatic(recovery: Recovery) -> bool:
@@ -155,7 +155,7 @@ def loss_beyond_terms(context: ReadOnlyContext, best: Candidate, assessment: Los
 
 def deleted_hosts(context: ReadOnlyContext, standing: StandingApproval) -> Iterator[str]:
     """Yield why a node whose only evidence of termination is a deleted Node may still be committing transactions."""
-    deleted = _nodes_on_deleted_hosts(context.status, context.attempt)
+    deleted = nodes_on_deleted_hosts(context.status, context.attempt)
     if not deleted:
         return
     if standing.deleted_hosts_cannot_write:
@@ -164,7 +164,8 @@ def deleted_hosts(context: ReadOnlyContext, standing: StandingApproval) -> Itera
         yield f"The Kubernetes node of {deleted[0].name} was deleted, which does not prove that it is powered off."
 
 
-def _nodes_on_deleted_hosts(status: NetworkStatus, attempt: Attempt) -> list[NodeRecord]:
+def nodes_on_deleted_hosts(status: NetworkStatus, attempt: Attempt) -> list[NodeRecord]:
+    """Return the old nodes that count as terminated only because their Kubernetes node was deleted."""
     return [
         record
         for record in old_nodes(status, attempt)

@@ -56,7 +56,7 @@ _CAUSES: Mapping[LossCause, str] = {
     LossCause.NOT_RECORDED: "The status holds no proof, for example because an earlier operator release wrote it.",
 }
 
-ONLY_AFTER_LATE_WRITE = "A loss requires that a host still wrote after its disk was read."
+ONLY_AFTER_LATE_WRITE = "Transactions are missing only if an old host kept writing after the operator read its disk."
 """The sentence for a recovery whose only doubt is a tainted or deleted Node."""
 
 

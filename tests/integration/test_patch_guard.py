@@ -224,7 +224,13 @@ def plugin(cluster, binaries, monkeypatch):
         pytest.param(use_mirror, None, Result.FAILURE, "ccf from app:1 to mirror.example/app:1", id="image"),
         pytest.param(use_mirror, OPERATOR_USER, Result.FAILURE, "patch guard refuses", id="image, as the operator"),
         pytest.param(MUTATIONS["deadline"], None, Result.FAILURE, "activeDeadlineSeconds to 3600", id="deadline"),
-        pytest.param(lambda spec: spec.update(dnsPolicy="Default"), None, Result.FAILURE, "DNSPolicy", id="immutable"),
+        pytest.param(
+            lambda spec: spec.update(dnsPolicy="Default"),
+            None,
+            Result.FAILURE,
+            "fields of the pod: dnsPolicy.",
+            id="immutable",
+        ),
         pytest.param(use_mirror, "unprivileged", Result.SKIPPED, "", id="no permission"),
     ],
 )

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from enum import Enum, auto
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ccf_operator.api.status import NetworkStatus
@@ -35,6 +36,9 @@ _POD_UPDATES = fx.PatchPod | fx.ReleasePod | fx.HoldPod | fx.UngatePod | fx.Stop
 _CHANGES = fx.CreateClaim | fx.AnnotateClaim | fx.DeletePod | fx.DeleteConfigMap | fx.AnswerDecision
 """The other effects that always write. Events are left out, because they expire if a history skips an hour."""
 _DENIED = "ValidatingAdmissionPolicy 'patch-guard' with binding 'patch-guard' denied request"
+
+REFUSED_UPDATE = (Path(__file__).parents[1] / "fixtures/refused_pod_update.txt").read_text()
+"""How Kubernetes 1.34 refuses an update that changes a pod's `env`, `dnsConfig` and `sizeLimit`."""
 
 
 class Policy(Enum):
@@ -110,7 +114,7 @@ class Admission:
         if self.policy is not Policy.PREFIXES and self._created_with.get(pod.uid) is self.policy:
             return None
         if self.policy is Policy.SETS_IMMUTABLE_FIELD:
-            return Invalid("spec: Forbidden: pod updates may not change fields other than …", status=422)
+            return Invalid(REFUSED_UPDATE.replace("bank-0f1e2-0", pod.name), status=422)
         is_stopping = pod.deleting or isinstance(effect, fx.ReleasePod) or pod.seen.terminated is not None
         is_guarded = not (pod.is_staging or pod.is_gated or is_stopping)
         return Forbidden(f"{_DENIED}: {patch_guard.REFUSAL}", status=403) if is_guarded else None

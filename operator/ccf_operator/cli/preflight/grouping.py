@@ -10,6 +10,7 @@ from ccf_operator.cli.preflight.findings import Finding, Result
 from ccf_operator.cli.preflight.pod_purposes import PURPOSES, describe_pods
 
 _ALL_PODS = "pod.*"
+_LABEL_CHANGE = re.compile(r"a label change of pod ([a-z0-9-]+)")
 _POD_NAME = re.compile(r'\b(?:pods|Pod) "([^"]+)"')
 
 
@@ -39,6 +40,8 @@ def _partition(findings: Iterable[Finding], key: Callable[[Finding], Hashable]) 
 
 def _response(finding: Finding) -> tuple[str, str]:
     """Return the ID and the message without what identifies a pod."""
+    if node := _LABEL_CHANGE.search(finding.message):
+        return finding.id, finding.message.replace(node[1], "")
     if finding.id not in PURPOSES:
         return finding.id, finding.message
     message = finding.message.replace(describe_pods([finding.id]), "", 1)
@@ -49,6 +52,9 @@ def _response(finding: Finding) -> tuple[str, str]:
 def _line(alike: Sequence[Finding]) -> tuple[str, str]:
     """Describe all the pods, and quote the response for the first one."""
     first, checks = alike[0], list(dict.fromkeys(one.id for one in alike))
+    nodes = [node[1] for one in alike if (node := _LABEL_CHANGE.search(one.message))]
+    if len(nodes) > 1:
+        return first.id, _LABEL_CHANGE.sub(f"a label change of pods {', '.join(nodes)}", first.message, count=1)
     if len(checks) == 1:
         return first.id, first.message
     return _ALL_PODS, first.message.replace(describe_pods([first.id]), describe_pods(checks), 1)

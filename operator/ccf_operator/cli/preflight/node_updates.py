@@ -5,20 +5,19 @@ from __future__ import annotations
 import asyncio
 import re
 
+from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.cli.cluster.kubectl import Object
 from ccf_operator.cli.preflight.admission import DryRunContext, judge_dry_run
 from ccf_operator.cli.preflight.findings import Finding, Refused, Result
 from ccf_operator.cli.preflight.reads import Cluster
 from ccf_operator.model import labels, patch_guard
 from ccf_operator.model.names import NetworkRef
+from ccf_operator.model.refused_updates import helpful_part
 
 NODE_UPDATE = "admission.node-update"
 
 _FIX = "Limit the mutating webhook or policy that makes this change to CREATE requests."
 _INVALID_SPEC = re.compile(r"is invalid: .*\bspec\b")
-_IMMUTABLE = "pod updates may not change fields"
-_CHANGED_LINE = re.compile(r"(?:^|; )([-+])\s+([^;]+)")
-_MOST_LINES = 6
 
 
 async def check_node_updates(cluster: Cluster, network: NetworkRef, user: str | None) -> list[Finding]:
@@ -53,13 +52,7 @@ def judge_update(pod: Object, response: Object | Refused, context: DryRunContext
     elif patch_guard.REFUSAL in response.message:
         reason = response.message[response.message.index(patch_guard.REFUSAL) :]
         return Finding(NODE_UPDATE, Result.FAILURE, f"The patch guard refuses {what}: {reason}", _FIX)
-    elif response.reason is None and _INVALID_SPEC.search(response.message):
-        message = f"The API server refuses {what}, because admission also changes an immutable field"
-        return Finding(NODE_UPDATE, Result.FAILURE, f"{message}: {_changed_fields(response.message)}", _FIX)
+    elif response.reason in (None, ObstacleReason.POD_REWRITTEN) and _INVALID_SPEC.search(response.message):
+        message = f"The API server refuses {what}: {helpful_part(response.message)}"
+        return Finding(NODE_UPDATE, Result.FAILURE, message, _FIX)
     return judge_dry_run(NODE_UPDATE, what, response, context)
-
-
-def _changed_fields(error: str) -> str:
-    """Return the changed lines of the API server's diff, without its long list of mutable fields and its context."""
-    lines = [f"{sign} {text.strip()}" for sign, text in _CHANGED_LINE.findall(error)]
-    return " ".join(lines[:_MOST_LINES]) if lines and _IMMUTABLE in error else error

@@ -18,8 +18,8 @@ from ccf_operator.domain.effects import Effect, NodeRequest, NodeRequestEffect
 from ccf_operator.domain.observation import Observation, RefusedEffect, RequestFailure
 from ccf_operator.kube.errors import KubeError, SpecMismatch
 from ccf_operator.kube.refusal_reasons import reason_of
-from ccf_operator.model import patch_guard
 from ccf_operator.model.backoff import Backoff
+from ccf_operator.model.refused_updates import helpful_part
 
 FIRST, LONGEST, URGENT = 1.0, 30.0, 5.0
 """Retry delays in seconds: the first, the longest, and the longest during a recovery attempt or the first start."""
@@ -133,7 +133,7 @@ def refusal(effect: Effect, error: Exception, observation: Observation, *, passi
         source,
         about or f"{kind} {name}",
         reason,
-        patch_guard.without_policy_name(str(error)),
+        helpful_part(str(error)),
         observation.now,
         passing,
         has_different_inputs=isinstance(error, SpecMismatch),

@@ -142,7 +142,9 @@ def test_announced_deadline_still_ends_the_wait():
     history.cluster.sticks.append(PodState.ATTACHING)
     cut_power(history)
     history.run(150)
-    hour, minute, second = map(int, re.search(r"times out at (\d+):(\d+):(\d+) UTC", history.status.next_step).groups())
+    hour, minute, second = map(
+        int, re.search(r"stops waiting for .* by (\d+):(\d+):(\d+) UTC", history.status.next_step).groups()
+    )
     history.now = history.now.replace(hour=hour, minute=minute, second=second) - timedelta(seconds=1)
     history.reconcile()
     assert history.status.reason == Reason.CANDIDATES

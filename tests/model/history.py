@@ -170,6 +170,9 @@ class History:
 
     def observe(self, between: Callable[[], object] = lambda: None) -> Observation:
         """Return an observation. `between` runs after the cluster is read and before the nodes are polled."""
+        for pod in self.cluster.pods.values():
+            if pod.deleting and pod.grace_ends_at is None:
+                pod.grace_ends_at = self.now + timedelta(seconds=pod.grace_seconds)
         pods, claims, machines = self.cluster.pod_views(), self.cluster.claim_views(), self.cluster.machine_views()
         running = [pod for pod in self.cluster.pods.values() if self._is_polled(pod)]
         between()

@@ -131,6 +131,7 @@ class Pod:
     machine: str | None = None
     finalizer: bool = True
     deleting: bool = False
+    grace_ends_at: datetime | None = None
     process: Process | None = None
     stage_code: int | None = None
     stage_message: str = ""
@@ -977,6 +978,7 @@ class Kubernetes:
             labels=dict(pod.labels),
             finalizers=(labels.POD_FINALIZER,) if pod.finalizer else (),
             deleting=pod.deleting,
+            grace_ends_at=pod.grace_ends_at,
             created_at=pod.created_at,
             phase="Failed" if pod.terminal or pod.rejected else ("Running" if is_running else "Pending"),
             sidecars=dict(pod.sidecars),

@@ -207,6 +207,8 @@ class PodView:
     """Whether this helper pod is a copy, or was never confirmed as the original (`contract.original_pod`)."""
     has_lost_sandbox: bool = False
     """Whether the pod stays Pending because it lost its sandbox while starting. This does not prove termination."""
+    grace_ends_at: datetime | None = None
+    """When the kubelet kills the containers of a pod that is being deleted."""
 
     @property
     def has_finished_staging(self) -> bool:

@@ -172,6 +172,7 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
         labels=known_labels,
         finalizers=tuple(metadata.get("finalizers") or ()),
         deleting=metadata.get("deletionTimestamp") is not None,
+        grace_ends_at=moment(metadata.get("deletionTimestamp")),
         created_at=moment(metadata.get("creationTimestamp")) or _EPOCH,
         phase=status.get("phase") or "Pending",
         ready=ready,

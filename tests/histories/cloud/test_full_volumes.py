@@ -12,7 +12,7 @@ from model.steps.scenarios import has_winner
 from model.steps.volumes import condition, give_disks_a_size, run_for, run_until, set_size
 from model.storage_driver import RESIZE_PENDING
 
-RAISE = "Raise spec.storage.size"
+RAISE = "raising spec.storage.size"
 REFUSAL = "The disk was modified too recently."
 
 

@@ -777,7 +777,7 @@ def every_disk_fills_after_the_choice() -> None:
     assert (action.kind, action.errno, action.missing_bytes) == (ActionKind.REMOVE_OBSTACLE, "ENOSPC", 1_234_567)
     assert "1,234,567" in history.status.message
     assert "ENOSPC" in history.status.message
-    assert "ENOSPC" in (history.status.next_step or "")
+    assert "spec.storage.size" in history.status.next_step
     for volume in volumes:
         history.cluster.drain(volume)
     heal_and_assert_healthy(history)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from datetime import datetime
 
 from ccf_operator.api.attempt_status import Candidate, CandidateResult
 from ccf_operator.api.decision import Action
@@ -13,18 +14,22 @@ from ccf_operator.domain.nodes.pod_progress import describe_state
 from ccf_operator.domain.nodes.uncreated_pods import awaits_admission
 from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.admission_advice import check_admission
+from ccf_operator.domain.presentation.consequences import describe_waiting
+from ccf_operator.domain.presentation.leading_cause import obstacles_of_candidates
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
     clock_time,
     for_decision,
     for_person,
+    last_resorts,
     listed,
     optional,
 )
 from ccf_operator.domain.presentation.offers import commands_for
 from ccf_operator.domain.recovery.fencing import TRIES, is_next_node_awaited
 from ccf_operator.domain.recovery.replay import replay_limit, unmeasured_replay_time
+from ccf_operator.domain.recovery.stakes import stakes_of
 from ccf_operator.domain.recovery.stalled_candidates import (
     LONG_WAIT,
     Stall,
@@ -39,7 +44,7 @@ from ccf_operator.domain.sentences import join_sentences
 def add_slow_candidates(context: ReadOnlyContext, message: Message) -> Message:
     """Add the candidates that hold the attempt up. Any other advice stays first, because a repair keeps the volume."""
     if stalls := stalled_candidates(context):
-        message = message.with_details(*(_describe_stall(context, stall) for stall in stalls))
+        message = message.with_details(*_describe_stalls(context, stalls))
         unadmitted = [stall for stall in stalls if _awaits_admission(context, stall.candidate)]
         if unadmitted:
             message = message.followed_by(_advise_on_admission(context, unadmitted, given=message.steps))
@@ -64,10 +69,16 @@ def _advise_on_admission(context: ReadOnlyContext, stalls: Sequence[Stall], give
     return for_person(ActionKind.OTHER, *steps, targets=[f"Pod {record.pod_name}" for record in nodes])
 
 
-def _describe_stall(context: ReadOnlyContext, stall: Stall) -> str:
-    candidate = stall.candidate
-    since = f"The candidate on volume {candidate.volume} has shown no progress since {clock_time(stall.since)}."
-    return join_sentences(since, _describe_position(context, candidate))
+def _describe_stalls(context: ReadOnlyContext, stalls: Sequence[Stall]) -> Iterator[str]:
+    """Describe the candidates that have stalled in the same position together, unless an obstacle explains them."""
+    by_position: dict[str, list[Stall]] = {}
+    for stall in stalls:
+        if not obstacles_of_candidates(context.status, [stall.candidate]):
+            by_position.setdefault(_describe_position(context, stall.candidate), []).append(stall)
+    for position, alike in by_position.items():
+        volumes = listed("volume", [stall.candidate.volume for stall in alike])
+        since = clock_time(max(stall.since for stall in alike))
+        yield join_sentences(f"The recovery of {volumes} has shown no progress since {since}.", position)
 
 
 def _describe_position(context: ReadOnlyContext, candidate: Candidate) -> str:
@@ -86,7 +97,8 @@ def _describe_position(context: ReadOnlyContext, candidate: Candidate) -> str:
 def _advise_on_stalls(context: ReadOnlyContext, stalls: Sequence[Stall]) -> Message:
     stalled = [stall.candidate for stall in stalls]
     volumes = [candidate.volume for candidate in stalled]
-    repair = [_check_storage(context, stalled), *_deadlines(stalls)]
+    is_explained = all(obstacles_of_candidates(context.status, [candidate]) for candidate in stalled)
+    repair = [*([] if is_explained else [_check_storage(context, stalled)]), *_deadline(stalls)]
     if others := working_candidates(context, stalled):
         state = "have not started" if all(_awaits_admission(context, it) for it in others) else "are still working"
         return optional(*repair, Step(f"Other candidates {state}. They may make these volumes unnecessary."))
@@ -97,7 +109,14 @@ def _advise_on_stalls(context: ReadOnlyContext, stalls: Sequence[Stall]) -> Mess
         Step(f"To continue without volume {volume}, run:", offer)
         for volume, offer in zip(volumes, offers.exclusions(context, volumes), strict=True)
     )
-    return for_decision(Action.EXCLUDE, *repair, *_pods_to_terminate(context, stalled), *exclusions)
+    give_up = [*_pods_to_terminate(context, stalled), *exclusions]
+    ends_by_itself = all(stall.deadline is not None for stall in stalls)
+    return for_decision(Action.EXCLUDE, *repair, *(_wait_or(context, *give_up) if ends_by_itself else give_up))
+
+
+def _wait_or(context: ReadOnlyContext, *give_up: Step) -> list[Step]:
+    """Say what waiting for a deadline can lose, which the reader must see even without the last resorts."""
+    return [Step(describe_waiting(stakes_of(context))), *last_resorts(*give_up)]
 
 
 def _check_storage(context: ReadOnlyContext, stalled: Sequence[Candidate]) -> Step:
@@ -109,19 +128,19 @@ def _check_storage(context: ReadOnlyContext, stalled: Sequence[Candidate]) -> St
     return Step(f"{text} To look for the cause, run:", commands_for(context).kubectl("describe", "pod", *pods))
 
 
-def _deadlines(stalls: Sequence[Stall]) -> Iterator[Step]:
-    for stall in stalls:
-        if stall.deadline is not None:
-            yield Step(f"If nothing changes, node {stall.candidate.node} times out at {clock_time(stall.deadline)}.")
+def _deadline(stalls: Sequence[Stall]) -> Iterator[Step]:
+    if deadlines := {stall.candidate.node or "": stall.deadline for stall in stalls if stall.deadline is not None}:
+        nodes, last = listed("node", list(deadlines)), clock_time(max(deadlines.values()))
+        yield Step(f"If nothing changes, the operator stops waiting for {nodes} by {last}.")
 
 
 def _pods_to_terminate(context: ReadOnlyContext, excluded: Sequence[Candidate]) -> Iterator[Step]:
-    for record in (_node_of(context, candidate) for candidate in excluded):
-        if record is not None and record.machine is not None:
-            yield Step(
-                f"After an exclusion, pod {record.pod_name} must still terminate before the members vote. If it "
-                f"cannot, you may have to restart Kubernetes node {record.machine.name}."
-            )
+    records = (_node_of(context, candidate) for candidate in excluded)
+    if hosts := {one.pod_name: one.machine.name for one in records if one is not None and one.machine is not None}:
+        yield Step(
+            f"After an exclusion, {listed('pod', list(hosts))} must still terminate before the members vote. If that "
+            f"fails, you may have to restart {listed('Kubernetes node', sorted(set(hosts.values())))}."
+        )
 
 
 def _add_long_replays(context: ReadOnlyContext, message: Message) -> Message:
@@ -142,8 +161,8 @@ def _add_long_replays(context: ReadOnlyContext, message: Message) -> Message:
     ]
     if context.status.restore_drill is None and has_other_ledger(context, [first]):
         [exclude] = offers.exclusions(context, [first.volume])
-        steps += _pods_to_terminate(context, [first])
-        steps.append(Step(f"Only if node {first.node} hangs, exclude its volume:", exclude))
+        give_up = Step(f"Only if node {first.node} hangs, exclude its volume:", exclude)
+        steps += _wait_or(context, *_pods_to_terminate(context, [first]), give_up)
     return message.with_details(detail).followed_by(optional(*steps))
 
 
@@ -170,4 +189,25 @@ def _advise_on_retries(context: ReadOnlyContext) -> Message | None:
         "fail. To see the causes, run:",
         commands_for(context).kubectl("events", "--for", f"ccfnetwork/{context.name}", "--types=Warning"),
     )
-    return optional(*steps, causes)
+    return optional(*steps, causes, *(_try_now(context) if _next_try(context) is not None else ()))
+
+
+def advise_on_next_try(context: ReadOnlyContext) -> list[Step]:
+    """Say when the backoff of a candidate ends, and how to try again sooner. The list is empty without a backoff."""
+    retry_at = _next_try(context)
+    if retry_at is None:
+        return []
+    return [Step(f"The operator starts the next candidate at {clock_time(retry_at)}."), *_try_now(context)]
+
+
+def _next_try(context: ReadOnlyContext) -> datetime | None:
+    planned = (one.retry_at for one in context.attempt.candidates if one.retry_at is not None)
+    return min((at for at in planned if at > context.now), default=None)
+
+
+def _try_now(context: ReadOnlyContext) -> Iterator[Step]:
+    """Offer a new attempt, unless it would undo a decision or forget which ledgers have failed."""
+    status, attempt = context.status, context.attempt
+    is_decided = attempt.start or attempt.approval or attempt.pinned or attempt.excluded or status.promotion
+    if not is_decided and not attempt.tried and status.restore_drill is None:
+        yield Step("After a repair, you can try again now with a new attempt:", offers.new_attempt(context))

@@ -40,6 +40,8 @@ _FIND_USED_SERVICE = (
     "Find out which of the two services clients have used since the recovery began. You lose no data until you decide."
 )
 _LEAVE_NODES = "You lose no data while you leave the nodes alone."
+_LEAVE_STOPPED = "You lose no data while no recovery runs."
+_CONTINUES = "This step lets a recovery continue."
 _COPY_LEDGERS = "The ledgers are safe while their pods run. Copy them out of the pods first."
 _ASKS_FIRST = "The operator asks you before it recovers with a possible loss."
 _ANNOUNCED = "The loss that the failover announced needs no further approval."
@@ -151,9 +153,10 @@ def of_continuing(stakes: Stakes) -> Consequence:
     """Return what can be lost by letting a recovery continue that is paused, disabled or waiting."""
     if not _may_lose_unasked(stakes):
         return Harmless(f"This command loses no data. {_ASKS_FIRST}")
-    return Harmful(
-        _WAIT_FOR_HOSTS, join_sentences("A recovery then continues.", _ONLY_COPY, *_who_accepts_loss(stakes))
-    )
+    if not _may_skip_volume_unasked(stakes):
+        safe_step = describe_waiting(stakes) if stakes.status.attempt is not None else _LEAVE_STOPPED
+        return Harmful(safe_step, join_sentences(_CONTINUES, *_who_accepts_loss(stakes)))
+    return Harmful(_WAIT_FOR_HOSTS, join_sentences(_CONTINUES, _ONLY_COPY, *_who_accepts_loss(stakes)))
 
 
 def of_opening(status: NetworkStatus) -> Consequence:
@@ -343,6 +346,13 @@ def _may_lose_unasked(stakes: Stakes) -> bool:
     return recovery.trust_machine_disks or bool(accepted_losses(recovery)) or stakes.status.promotion is not None
 
 
+def _may_skip_volume_unasked(stakes: Stakes) -> bool:
+    """Return whether a recovery can continue without the disk of a host that is off, and without a decision."""
+    recovery, standing = stakes.recovery, stakes.recovery.standing_approval
+    accepts_lost_hosts = standing is not None and standing.out_of_service is not None
+    return accepts_lost_hosts or recovery.trust_machine_disks or stakes.status.promotion is not None
+
+
 def _who_accepts_loss(stakes: Stakes) -> Iterator[str]:
     """Yield which loss this network accepts in advance, and that any other loss needs an approval."""
     yield from accepted_losses(stakes.recovery)
@@ -358,9 +368,10 @@ def _trusted_disks(stakes: Stakes) -> Iterator[str]:
 
 
 def _who_accepts_loss_after_choice(stakes: Stakes, choice: str) -> Iterator[str]:
-    yield "The operator shows the possible loss and waits for your decision before it continues."
-    if stakes.status.promotion is not None:
-        yield _ANNOUNCED
+    if stakes.status.promotion is None:
+        yield "The operator shows the possible loss and waits for your decision before it continues."
+    else:
+        yield "If more can be lost than the failover announced, the operator waits for your decision."
     if stakes.recovery.trust_machine_disks:
         yield "If it reads another volume, trustMachineDisks can let it continue without your decision."
     if stakes.recovery.standing_approval is not None:

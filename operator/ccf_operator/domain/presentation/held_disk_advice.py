@@ -52,8 +52,11 @@ def _advise(context: ReadOnlyContext, held: Sequence[HeldDisk]) -> Message:
 
 
 def _release(context: ReadOnlyContext, held: Sequence[HeldDisk]) -> list[Step]:
-    attachments = [name for disk in held if (name := deletable_attachment(context, disk)) is not None]
+    attachments = {name: disk.host for disk in held if (name := deletable_attachment(context, disk)) is not None}
     if not attachments:
         return []
-    text = "If the VMs are off, you can release the disks now. They attach about a minute later:"
+    text = (
+        "If the VMs are off, you can release the disks now. They attach about a minute later. The commands are for "
+        f"{listed('Node', list(attachments.values()))}, in that order:"
+    )
     return [Step(text, offers.delete_attachments(context, attachments))]

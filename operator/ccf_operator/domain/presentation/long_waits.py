@@ -18,6 +18,7 @@ from ccf_operator.domain.presentation.admission_advice import check_admission
 from ccf_operator.domain.presentation.candidate_advice import add_slow_candidates
 from ccf_operator.domain.presentation.message import Message, Step, clock_time, listed, optional
 from ccf_operator.domain.presentation.offers import commands_for
+from ccf_operator.domain.presentation.silent_nodes_advice import start_recovery
 from ccf_operator.domain.protection.opening_hold import nodes_to_check
 from ccf_operator.domain.recovery.awaited_joiners import awaited_joiners, awaited_until
 from ccf_operator.domain.recovery.next_attempt import next_attempt_time
@@ -87,7 +88,9 @@ def _advise_on_backoff(context: ReadOnlyContext) -> Message | None:
         f"Several attempts have failed, so the next one begins at {clock_time(begins_at)}. If you can, fix what ended "
         "the last attempt before then."
     )
-    return optional(Step(text))
+    return optional(
+        Step(text), start_recovery(context, "To try again now, run this command. If this wait returns, run it again:")
+    )
 
 
 def _advise_on_repetition(context: ReadOnlyContext) -> Message | None:

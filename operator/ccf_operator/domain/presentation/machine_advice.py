@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from datetime import datetime, timedelta
 
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.required_action import ActionKind
@@ -19,7 +20,9 @@ from ccf_operator.domain.presentation.admission_advice import check_admission
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
+    clock_time,
     for_person,
+    last_resorts,
     listed,
 )
 from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
@@ -31,6 +34,8 @@ LIST_CONTAINERS = ReadOnlyCommand("crictl ps --name ccf")
 """The command that lists the running CCF containers on a Kubernetes node."""
 LIST_WITH_STAGING = ReadOnlyCommand("crictl ps --name 'ccf|stage'")
 REPLACE_NAME = "Replace NAME with its name:"
+_KILLED_WITHIN = timedelta(seconds=10)
+"""How long after the grace period a kubelet normally reports that a pod has terminated."""
 
 
 def _declare_lost(context: ReadOnlyContext, condition: str) -> Step:
@@ -62,6 +67,23 @@ def release_machines(context: ReadOnlyContext, records: Iterable[NodeRecord]) ->
 def advise_on_machines(context: ReadOnlyContext, records: Iterable[NodeRecord]) -> list[Step]:
     """Return the steps that prove that these nodes have terminated."""
     unproven = [record for record in records if may_be_running(record)]
+    due = {one.pod_name: at for one in unproven if (at := _normally_terminated_by(context, one)) is not None}
+    if not unproven or len(due) < len(unproven):
+        return _prove_termination(context, unproven)
+    wait = Step(f"Kubernetes normally terminates {listed('pod', list(due))} by {clock_time(max(due.values()))}.")
+    return [wait, *last_resorts(*_prove_termination(context, unproven))]
+
+
+def _normally_terminated_by(context: ReadOnlyContext, record: NodeRecord) -> datetime | None:
+    """Return when a working kubelet will have stopped a deleted pod, or None if that is not expected or is overdue."""
+    pod = context.pod(record)
+    if pod is None or pod.grace_ends_at is None or record.alive_evidence is not None:
+        return None
+    due = pod.grace_ends_at + _KILLED_WITHIN
+    return due if context.now < due and is_machine_available(context.observation.machines, pod.machine or "") else None
+
+
+def _prove_termination(context: ReadOnlyContext, unproven: Sequence[NodeRecord]) -> list[Step]:
     alive = [record for record in unproven if record.alive_evidence is not None]
     unadmitted = unadmitted_nodes(context, unproven)
     nodes = [record for record in unproven if record not in (*alive, *unadmitted)]  # No taint helps for the others.

@@ -22,6 +22,8 @@ from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.command_lines import ReadOnlyCommand
 
 WITHOUT_PLUGIN = "Without the plugin, run:"
+OTHER_OPTIONS = "Other options:"
+"""The line before the last resorts. In an outage, the plugin leaves what follows it to `recovery plan`."""
 
 
 @dataclass(frozen=True)
@@ -33,6 +35,7 @@ class Step:
 
     text: str
     offer: ReadOnlyCommand | Offer | None = None
+    is_last_resort: bool = False
 
     @property
     def command(self) -> str | None:
@@ -54,11 +57,22 @@ class Step:
 
 
 def lay_out(steps: Sequence[Step]) -> str:
-    """Return the steps as lines of text. What loses nothing precedes the first command that can lose something."""
-    first = safe_steps(step.consequence for step in steps)
+    """Return the steps as lines of text. The last resorts follow all other steps."""
     lines: list[str | None] = []
+    _add_steps(lines, [step for step in steps if not step.is_last_resort])
+    if others := [step for step in steps if step.is_last_resort]:
+        lines.append(OTHER_OPTIONS)
+        _add_steps(lines, others)
+    return "\n".join(filter(None, lines))
+
+
+def _add_steps(lines: list[str | None], steps: Sequence[Step]) -> None:
+    """Append the steps. What loses nothing precedes the first command that can lose something."""
+    first = safe_steps(step.consequence for step in steps)
     previous: Consequence | None = None
     for step in steps:
+        if step.command is None and step.text in lines:
+            continue
         consequence = step.consequence
         if isinstance(consequence, Harmful):
             lines += [text for text in first if text not in lines]
@@ -70,7 +84,11 @@ def lay_out(steps: Sequence[Step]) -> str:
         if step.without_plugin:
             lines += [WITHOUT_PLUGIN, step.without_plugin]
         previous = consequence or previous
-    return "\n".join(filter(None, lines))
+
+
+def last_resorts(*steps: Step) -> list[Step]:
+    """Mark steps that help only if the other advice, or a wait that normally ends by itself, does not."""
+    return [replace(step, is_last_resort=True) for step in steps]
 
 
 @dataclass(frozen=True)

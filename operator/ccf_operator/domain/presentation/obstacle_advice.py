@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from ccf_operator.api.obstacle_status import ExpansionState, Obstacle, ObstacleReason, ObstacleSource
 from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.message import (
     Step,
+    listed,
 )
 from ccf_operator.domain.presentation.offers import Offer
 from ccf_operator.model.command_lines import ReadingVerb, ReadOnlyCommand, kubectl_command, one_per_line
@@ -30,8 +31,8 @@ class Advice:
     """What an obstacle means, what to do, and the command for it.
 
     The text and the command are templates. `{object}`, `{namespace}`, `{kind}` and `{name}` refer to the obstacle's
-    object. `{machine}` and `{container}` refer to its culprit. The keys of `_NAME_PATTERNS` refer to names in its
-    message.
+    object. `{names}`, `{volumes}` and `{pods}` list all objects with the same cause. `{machine}` and `{container}`
+    refer to its culprit. The keys of `_NAME_PATTERNS` refer to names in its message.
     """
 
     source: ObstacleSource
@@ -65,10 +66,10 @@ LIST_WEBHOOKS = kubectl_command("get", "validatingwebhookconfigurations,mutating
 _POLICIES = kubectl_command("get", "networkpolicy", "-n", "{namespace}")
 _LOGS = _in_namespace("logs", "{name}", "-c", "ccf")
 _GROW = (
-    "Volume {name} needs more disk space (ENOSPC). Raise spec.storage.size above the capacity of its PVC. Existing "
-    "volumes expand if their storage class allows it, and new volumes always get the new size."
+    "Enlarge {volumes} by raising spec.storage.size above the current capacity. If the storage class cannot expand "
+    "volumes, enlarge the disks in your storage system."
 )
-_DESCRIBE = _in_namespace("describe", "{kind}", "{name}")
+_DESCRIBE = _in_namespace("describe", "{kind}", "{names}")
 
 ADVICE: tuple[Advice, ...] = (
     Advice(
@@ -292,7 +293,7 @@ ADVICE: tuple[Advice, ...] = (
         ObstacleReason.UNSCHEDULABLE,
         "No Kubernetes node can run the pod. If its volume was last used on a Kubernetes node that may be down, the "
         "status names that node.",
-        "Provide what the scheduler reports as missing for pod {name}, for example by adding a Kubernetes node. If "
+        "Provide what the scheduler reports as missing for {pods}, for example by adding a Kubernetes node. If "
         "the pod requires more than you can provide, correct spec.pods.",
     ),
     Advice(
@@ -306,7 +307,8 @@ ADVICE: tuple[Advice, ...] = (
         _KUBELET,
         ObstacleReason.IMAGE_PULL_BACK_OFF,
         "The kubelet cannot pull the image.",
-        "Correct spec.image or spec.imagePullSecrets, or make the image {image} available.",
+        "Correct spec.image or spec.imagePullSecrets, or make the image {image} available. The container stage "
+        "uses the operator's image instead.",
     ),
     Advice(
         _KUBELET,
@@ -619,7 +621,7 @@ _BY_KIND: Mapping[tuple[ObstacleSource, str], Step] = {(one.source, one.reason):
 _DEFAULT_ADVICE = {
     _API: Step("The API server refuses a request for {object}. Fix the problem that its message reports."),
     _STORAGE: Step("Check the events of {object}:", _DESCRIBE),
-    _SCHEDULER: Step("Provide what the scheduler reports as missing for pod {name}."),
+    _SCHEDULER: Step("Provide what the scheduler reports as missing for {pods}."),
     _KUBELET: Step("Check what the kubelet reports:", _DESCRIBE),
     _CCF: Step("Check the node's logs:", _in_namespace("logs", "{name}", "--all-containers")),
     _NETWORK: Step("Check that NetworkPolicies, DNS and the pod network let the operator's pod reach {object}."),
@@ -627,16 +629,16 @@ _DEFAULT_ADVICE = {
 
 _WHILE_EXPANDING: Mapping[ExpansionState | None, Step] = {
     ExpansionState.EXPANDING: Step(
-        "Wait until volume {name} has expanded. If that takes more than a few minutes, check its events:", _DESCRIBE
+        "Wait for the expansion of {volumes}. If it takes more than a few minutes, check the events:", _DESCRIBE
     ),
-    ExpansionState.REFUSED: Step("Fix what makes the API server refuse the expansion of volume {name}."),
+    ExpansionState.REFUSED: Step("Fix what makes the API server refuse the expansion of {volumes}."),
     ExpansionState.FAILED: Step(
-        "Fix what makes the expansion of volume {name} fail, such as a quota of the storage system. To see its events, "
+        "Fix what makes the expansion of {volumes} fail, such as a quota of the storage system. To see the events, "
         "run:",
         _DESCRIBE,
     ),
     ExpansionState.REMOUNT_REQUIRED: Step(
-        "Volume {name} grows only when it is mounted again. Replace the nodes one at a time, as the VolumesExpanding "
+        "The expansion of {volumes} needs a new mount. Replace the nodes one at a time, as the VolumesExpanding "
         "condition describes."
     ),
 }
@@ -661,19 +663,20 @@ _IF_UNKNOWN = {
 """The text for each placeholder whose value is unknown. With an empty name, a command lists all objects of the kind."""
 
 
-def step_for(obstacle: Obstacle, namespace: str) -> Step:
-    """Return what to do about an obstacle."""
+def step_for(obstacle: Obstacle, namespace: str, alike: Sequence[Obstacle] = ()) -> Step:
+    """Return what to do about an obstacle, and about the others that have the same cause."""
     if obstacle.reason in _ABOUT_IMAGE and obstacle.culprit is not None:
         return Step(f"Make the image of sidecar {obstacle.culprit} available, or correct spec.pods.sidecars.")
     if obstacle.reason == ObstacleReason.UNSCHEDULABLE and obstacle.culprit is not None:
+        hosts = {one.object_name: one.culprit for one in (obstacle, *alike) if one.culprit is not None}
         return Step(
-            f"The volume of pod {obstacle.object_name} was last used on Kubernetes node {obstacle.culprit}. If that "
-            "node is down and can return, bring it back. Otherwise, provide what the scheduler reports as missing, "
-            "or correct spec.pods."
+            f"The ledger for {listed('pod', list(hosts))} was last used on "
+            f"{listed('Kubernetes node', list(dict.fromkeys(hosts.values())))}. If a host is down and can return, "
+            "bring it back. Otherwise, provide what the scheduler reports as missing, or correct spec.pods."
         )
     specific = _WHILE_EXPANDING.get(obstacle.expansion) or _BY_KIND.get((obstacle.source, obstacle.reason))
     template = specific or _DEFAULT_ADVICE[obstacle.source]
-    values = _placeholder_values(obstacle, namespace)
+    values = _placeholder_values(obstacle, namespace, alike)
     text, offer = template.text.format(**values), template.offer
     if offer is None:
         return Step(text)
@@ -682,7 +685,8 @@ def step_for(obstacle: Obstacle, namespace: str) -> Step:
     return Step(text, ReadOnlyCommand(offer.format(**values).rstrip()))
 
 
-def _placeholder_values(one: Obstacle, namespace: str) -> dict[str, str]:
+def _placeholder_values(one: Obstacle, namespace: str, alike: Sequence[Obstacle]) -> dict[str, str]:
+    names = [each.object_name for each in (one, *alike)]
     found = {
         key: match.group(1) if (match := pattern.search(one.message)) else _IF_UNKNOWN[key]
         for key, pattern in _NAME_PATTERNS.items()
@@ -693,5 +697,8 @@ def _placeholder_values(one: Obstacle, namespace: str) -> dict[str, str]:
         "object": one.object,
         "kind": one.object_kind.lower(),
         "name": one.object_name,
+        "names": " ".join(names),
+        "volumes": listed("volume", names),
+        "pods": listed("pod", names),
         "namespace": namespace,
     }

@@ -9,43 +9,46 @@ from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource
 from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
 from ccf_operator.domain.obstacles.tracking import obstacles_of, shorten
+from ccf_operator.domain.presentation.leading_cause import NO_SPACE, by_cause
 from ccf_operator.domain.presentation.message import (
     Message,
+    listed,
     with_next_step,
 )
 from ccf_operator.domain.presentation.obstacle_advice import step_for
 from ccf_operator.domain.sentences import join_sentences
 
-SHOWN = 2
-"""How many obstacles a message describes. The others are counted."""
-
-_NO_SPACE = frozenset({ObstacleReason.VOLUME_FULL, ObstacleReason.VOLUME_TOO_FULL})
+QUOTED = 2
+"""For how many causes a message quotes the source. It only names the others."""
 
 
-def describe_obstacles(obstacles: Collection[Obstacle]) -> str:
-    """Describe the obstacles. The result is empty if there are none."""
-    grouped: dict[tuple[str, str, str], list[str]] = {}
-    for one in obstacles:
-        grouped.setdefault((one.source.value, one.reason, one.message), []).append(one.object)
-    sentences = [
-        f"Obstacle {reason} ({source}) affects {_objects(objects)}: {message}"
-        for (source, reason, message), objects in grouped.items()
-    ]
-    more = f"See status.obstacles for {len(sentences) - SHOWN} more." if len(sentences) > SHOWN else None
-    return join_sentences(*sentences[:SHOWN], more)
+def describe_obstacles(obstacles: Collection[Obstacle], *, quoted: int = QUOTED) -> str:
+    """Name each cause and its objects once. The result is empty if there are no obstacles."""
+    causes = by_cause(obstacles)
+    sentences = [_quote(alike) for alike in causes[:quoted]] + [_name(alike) for alike in causes[quoted:]]
+    return join_sentences(*sentences, "See status.obstacles for details." if len(causes) > quoted else None)
 
 
-def _objects(objects: list[str]) -> str:
-    return objects[0] if len(objects) == 1 else f"{objects[0]} and {len(objects) - 1} more"
+def _name(alike: Sequence[Obstacle]) -> str:
+    return f"Obstacle {alike[0].reason} affects {listed(alike[0].object_kind, [one.object_name for one in alike])}"
 
 
-def add_obstacles(message: str, obstacles: Collection[Obstacle]) -> str:
+def _quote(alike: Sequence[Obstacle]) -> str:
+    worst = max(alike, key=lambda one: one.missing_bytes or 0)
+    # The scheduler appends why no preemption helps, which only repeats its reasons.
+    quote = worst.message.partition(" preemption: ")[0]
+    if all(one.message == worst.message for one in alike):
+        return f"{_name(alike)}: {quote}"
+    return f"{_name(alike)}. For {worst.object_name}, it reports: {quote}"
+
+
+def add_obstacles(message: str, obstacles: Collection[Obstacle], *, quoted: int = QUOTED) -> str:
     """Return `message` with a description of the obstacles appended, except those whose text it already contains.
 
     Comparing text is safe here, because the result affects only the wording and no decision.
     """
     new = [one for one in obstacles if one.message.strip() not in message]
-    return join_sentences(message, describe_obstacles(new)) if new else message
+    return join_sentences(message, describe_obstacles(new, quoted=quoted)) if new else message
 
 
 def attempt_with_obstacles(attempt: Attempt, obstacles: Collection[Obstacle]) -> Attempt:
@@ -70,15 +73,15 @@ def explain_refusal(about: str, namespace: str, reason: ObstacleReason, message:
 
 
 def advise_on_obstacles(obstacles: Sequence[Obstacle], namespace: str) -> Message | None:
-    """Return the advice for the first obstacle, or None if there is none."""
+    """Return the advice for the first cause, or None if there is none."""
     if not obstacles:
         return None
-    first = obstacles[0]
+    first, *alike = by_cause(obstacles)[0]
     required = RequiredAction(
         actor=Actor.PERSON,
         kind=ActionKind.REMOVE_OBSTACLE,
         targets=[first.object],
-        errno="ENOSPC" if first.reason in _NO_SPACE else None,
+        errno="ENOSPC" if first.reason in NO_SPACE else None,
         missing_bytes=first.missing_bytes,
     )
-    return Message(steps=(step_for(first, namespace),), required=required)
+    return Message(steps=(step_for(first, namespace, alike),), required=required)

@@ -49,7 +49,7 @@ from ccf_operator.domain.presentation.message import (
 )
 from ccf_operator.domain.presentation.network_advice import check_isolated_operator
 from ccf_operator.domain.presentation.obstacle_advice import step_for
-from ccf_operator.domain.presentation.obstacles import add_obstacles, advise_on_obstacles
+from ccf_operator.domain.presentation.obstacles import QUOTED, add_obstacles, advise_on_obstacles
 from ccf_operator.domain.presentation.stall_summary import add_stall
 from ccf_operator.domain.presentation.standby_summary import awaiting_takeover, describe_standby
 from ccf_operator.domain.presentation.stopped_nodes_advice import add_signs_of_life
@@ -88,7 +88,11 @@ def with_obstacles(state: PhaseState, message: Message) -> Message:
         return replace(message, problem=add_obstacles(message.problem, context.status.obstacles))
     held = held_disks(context)
     obstacles = [one for one in context.status.obstacles if all(one != disk.obstacle for disk in held)]
-    problem = add_obstacles(message.problem, obstacles)
+    # A pod that is not scheduled does not keep the members from opening the service.
+    is_aside = state.phase is Phase.AWAITING_MEMBERS and all(
+        one.source is ObstacleSource.SCHEDULER for one in obstacles
+    )
+    problem = add_obstacles(message.problem, obstacles, quoted=0 if is_aside else QUOTED)
     message = _advise_on_answers(context, message) or message
     message = message.with_advice(advise_on_obstacles(obstacles, context.namespace))
     message = add_held_disks(context, held, replace(message, problem=problem))

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import re
+from collections.abc import Iterator, Sequence
 
-from ccf_operator.api.attempt_status import Attempt, CandidateResult
+from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult
 from ccf_operator.api.decision import Action
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.reasons import Reason
@@ -15,10 +16,12 @@ from ccf_operator.domain.nodes.liveness import is_reported_running, is_running_u
 from ccf_operator.domain.nodes.operator_isolation import is_isolated
 from ccf_operator.domain.nodes.termination import may_be_running, may_have_run_unseen
 from ccf_operator.domain.nodes.uncreated_pods import unadmitted_nodes
-from ccf_operator.domain.obstacles.tracking import obstacles_of, shorten
+from ccf_operator.domain.obstacles.tracking import shorten
 from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.admission_advice import check_admission
+from ccf_operator.domain.presentation.candidate_advice import advise_on_next_try
 from ccf_operator.domain.presentation.consequences import describe_waiting
+from ccf_operator.domain.presentation.leading_cause import is_only_obstructed, leading_cause, obstacles_of_candidates
 from ccf_operator.domain.presentation.machine_advice import (
     advise_on_gone_pods,
     advise_on_machines,
@@ -29,10 +32,10 @@ from ccf_operator.domain.presentation.machine_advice import (
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
-    clock_time,
     decision_step,
     for_decision,
     for_person,
+    last_resorts,
     listed,
     optional,
 )
@@ -109,7 +112,7 @@ def fencing(context: ReadOnlyContext) -> Message:
 def reading_ledgers(context: ReadOnlyContext) -> Message:
     attempt = context.attempt
     done = sum(one.result is not None for one in attempt.candidates)
-    failures = _describe_failures(attempt) if attempt.reason is Reason.TRYING_AGAIN else []
+    failures = _describe_failures(context) if attempt.reason is Reason.TRYING_AGAIN else []
     is_doubted = attempt.reason is Reason.LOSS_DOUBTED
     return (
         Message(
@@ -131,8 +134,11 @@ def awaiting_approval(context: ReadOnlyContext) -> Message:
         advice = for_person(ActionKind.FIX_NETWORK, *check_isolated_operator(operator), otherwise, *advice.steps)
     elif silent:
         advice = advice.preceded_by(*check_operator_network(context, silent), otherwise)
-    message = Message(f"Recovery attempt {attempt.number} {_why_blocked(attempt)}.")
-    message = message.with_details(attempt.message, *_describe_failures(attempt), _describe_next_try(context))
+    if is_only_obstructed(context.status):
+        message = Message(f"Recovery attempt {attempt.number} cannot read the ledgers yet.")
+    else:
+        message = Message(f"Recovery attempt {attempt.number} {_why_blocked(attempt)}.").with_details(attempt.message)
+    message = message.with_details(*_describe_failures(context))
     if attempt.claim is not None and (problem := attempt.claim.latest_problem):
         advice = advice.preceded_by(repair_archive(context, attempt.claim.failure))
         message = message.with_details("The operator could not read the archive, and keeps trying.", problem)
@@ -209,59 +215,58 @@ def _offer_decisions(context: ReadOnlyContext) -> Message:
             step = _approve(context, "If that service was never used, or you accept this loss, run:")
             return for_decision(Action.APPROVE, *_repair_and_wait(context), step)
         case _:
-            return for_decision(
-                Action.ABORT, *_repair_and_wait(context), _abort(context, "To abort this attempt, run:")
-            )
+            abort = _abort(context, "To abort this attempt, run:")
+            give_up = last_resorts(abort) if is_only_obstructed(context.status) else [abort]
+            return for_decision(Action.ABORT, *_repair_and_wait(context), *give_up)
 
 
 def _repair_and_wait(context: ReadOnlyContext) -> list[Step]:
     attempt = context.attempt
-    wait = Step(describe_waiting(stakes_of(context)))
-    names = {name for one in attempt.candidates for name in (one.volume, one.node) if name is not None}
-    if obstacles := obstacles_of(context.status.obstacles, names):
-        return [step_for(obstacles[0], context.namespace), wait]
+    wait = [Step(describe_waiting(stakes_of(context))), *advise_on_next_try(context), *_undo_decisions(attempt)]
+    if cause := leading_cause(context.status):
+        return [step_for(cause[0], context.namespace, cause[1:]), *wait]
     unadmitted = unadmitted_nodes(context, _candidate_nodes(context))
     unread = {one.volume for one in attempt.candidates if one.result is not CandidateResult.RECOVERED}
     if unadmitted and unread <= {record.volume for record in unadmitted}:
-        return [*check_admission(context, unadmitted), wait]
+        return [*check_admission(context, unadmitted), *wait]
     repair = "If you can, bring back the missing volumes or Kubernetes nodes"
     if context.status.recovers_copies:  # The old nodes stay fenced.
         repair = "If you have a later backup or later disk snapshots, restore those instead"
-    if _failed_volumes(attempt):
+    if _failed_candidates(attempt):
         repair += ", or fix what made the candidates fail"
     writers = _unreported_writers(context)
-    steps = [
+    return [
         *check_admission(context, unadmitted),
         *(advise_on_machines(context, writers) if writers else ()),
         Step(f"{repair}."),
-        wait,
+        *wait,
     ]
+
+
+def _undo_decisions(attempt: Attempt) -> Iterator[Step]:
+    undo = "To undo that, abort it and resume recovery."
     if attempt.excluded:
-        volumes = listed("volume", attempt.excluded)
-        steps.append(Step(f"This attempt ignores the excluded {volumes}. To undo that, abort it and resume recovery."))
-    return steps
+        yield Step(f"This attempt ignores the excluded {listed('volume', attempt.excluded)}. {undo}")
+    if attempt.pinned:
+        yield Step(f"This attempt uses only the pinned volume {attempt.pinned}. {undo}")
 
 
-def _failed_volumes(attempt: Attempt) -> dict[str, list[str]]:
-    """Return the volumes whose candidates did not recover a ledger, grouped by cause."""
+def _failed_candidates(attempt: Attempt) -> list[Candidate]:
+    not_failed = (None, CandidateResult.RECOVERED, CandidateResult.EXCLUDED)
+    return [one for one in attempt.candidates if one.result not in not_failed and one.detail]
+
+
+def _describe_failures(context: ReadOnlyContext) -> list[str]:
+    """Name each cause of failed candidates once. A candidate that is retried is left to its obstacle, if it has one."""
     volumes: dict[str, list[str]] = {}
-    for candidate in attempt.candidates:
-        if candidate.result not in (None, CandidateResult.RECOVERED, CandidateResult.EXCLUDED) and candidate.detail:
-            volumes.setdefault(candidate.detail, []).append(candidate.volume)
-    return volumes
-
-
-def _describe_failures(attempt: Attempt) -> list[str]:
+    for one in _failed_candidates(context.attempt):
+        if one.result is not CandidateResult.UNREACHABLE or not obstacles_of_candidates(context.status, [one]):
+            cause = re.sub(r"^Node \S+ did not start", "The node did not start", one.detail or "")
+            volumes.setdefault(cause, []).append(one.volume)
     return [
-        join_sentences(f"No usable ledger was recovered from {listed('volume', volumes)}.", cause)
-        for cause, volumes in _failed_volumes(attempt).items()
+        join_sentences(f"No usable ledger was recovered from {listed('volume', alike)}.", cause)
+        for cause, alike in volumes.items()
     ]
-
-
-def _describe_next_try(context: ReadOnlyContext) -> str | None:
-    planned = (one.retry_at for one in context.attempt.candidates if one.retry_at is not None)
-    retry_at = min((at for at in planned if at > context.now), default=None)
-    return f"The operator starts the next candidate at {clock_time(retry_at)}." if retry_at is not None else None
 
 
 def _unreported_writers(context: ReadOnlyContext) -> list[NodeRecord]:

@@ -33,6 +33,7 @@ from ccf_operator.domain.presentation.message import (
     optional,
 )
 from ccf_operator.domain.presentation.obstacles import advise_on_obstacles
+from ccf_operator.domain.presentation.reasons import Runbook
 from ccf_operator.domain.presentation.store_advice import repair_archive
 from ccf_operator.domain.restore.searches import is_restore_late
 from ccf_operator.domain.sentences import join_sentences
@@ -45,6 +46,10 @@ from ccf_operator.model.plurals import counted
 _RECREATE = (
     "delete the CCFNetwork, create it again with spec.restore, and ignore its old volumes. If spec.deletionProtection "
     "is set, turn it off first."
+)
+_ADOPT_OLD_DISKS = (
+    "Adopt them even if they are old. The recovery also reads the archive. If you restored a lost cluster, follow "
+    f"{Runbook.CLUSTER_LOST.path}."
 )
 
 
@@ -246,6 +251,6 @@ def _offer_decisions(context: ReadOnlyContext, found: OrphanedVolumes, token: st
         is_restored = names.restored_volume(context.name, context.uid) in {volume.name for volume in found.volumes}
         change = [Step("To restore another backup instead, change spec.restore.")] if is_restored else []
         if context.observation.archive is not None:
-            change.insert(0, Step("Adopt them even if they are old. The recovery also reads the archive."))
+            change.insert(0, Step(_ADOPT_OLD_DISKS))
         return for_decision(Action.ADOPT, adopt, *change, ignore)
     return for_decision(Action.IGNORE, ignore)

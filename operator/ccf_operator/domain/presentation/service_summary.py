@@ -18,6 +18,7 @@ from ccf_operator.domain.nodes.unexpected_answers import overdue_answers
 from ccf_operator.domain.nodes.unreported import describe_excluded, excluded_from_service
 from ccf_operator.domain.obstacles.tracking import obstacles_of
 from ccf_operator.domain.presentation import offers
+from ccf_operator.domain.presentation.aftermath import describe_aftermath
 from ccf_operator.domain.presentation.failed_nodes_advice import (
     advise_on_room,
     advise_on_silent_joiners,
@@ -59,6 +60,7 @@ def running(context: ReadOnlyContext, service: ServiceView, membership: Membersh
     excluded = excluded_from_service(context, nodes)
     message = Message("The service is open.").with_details(
         describe_last_recovery(context),
+        *describe_aftermath(context),
         status.quorum.message,
         describe_problems(context, nodes),
         describe_excluded(context, excluded),

@@ -32,6 +32,7 @@ from ccf_operator.domain.presentation.message import (
     Step,
     decision_step,
     for_person,
+    last_resorts,
     listed,
     optional,
 )
@@ -149,10 +150,11 @@ def _check_before_recovery(context: ReadOnlyContext, observed: ServiceView, sile
     elif observed.answers and not maybe_lost:
         checks = [*check_node_network(context.observation), *check_disks(context, context.status.service_nodes())]
     else:
+        start = start_recovery(context, "To terminate all nodes and recover the service after they have stopped, run:")
         return for_person(
             ActionKind.RELEASE_MACHINES,
             *advise_on_machines(context, maybe_lost),
-            start_recovery(context, "To terminate all nodes and recover the service after they have stopped, run:"),
+            *last_resorts(start),
             targets=[record.name for record in maybe_lost],
         )
     recover = start_recovery(

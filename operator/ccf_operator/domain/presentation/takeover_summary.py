@@ -30,6 +30,8 @@ def failover_step(context: ReadOnlyContext, text: str) -> Step:
     site = context.site
     if site.token is None or site.active_site is None:
         return Step(join_sentences("A failover is not possible now.", failover_obstacle(context, site)))
+    if site.site == site.active_site:
+        text = f"That owner's site is also named {site.site}. {text}"
     return Step(f"{_ONLY_IF_FENCED} {text}", offers.failover(context, site.active_site, site.token))
 
 
@@ -51,7 +53,7 @@ def superseded(context: ReadOnlyContext) -> Message:
         advice = _advise_replaced(context)
         message = message.with_details("This site stops its nodes, does not recover, and keeps its volumes.")
     if running := [record for record in context.status.live_nodes() if may_be_running(record)]:
-        wait = Step("All nodes must terminate first. If they do not, continue below.")
+        wait = Step("All nodes must terminate first.")
         advice = advice.followed_by(for_person(ActionKind.FIX_INPUTS, wait, *advise_on_machines(context, running)))
     return message.with_details(describe_live_nodes(context)).with_advice(advice)
 

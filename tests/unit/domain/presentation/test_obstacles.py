@@ -73,12 +73,20 @@ def test_a_message_is_unchanged_without_a_new_obstacle() -> None:
     assert obstacles.add_obstacles(message, [obstacle(said="no such image")]) == message
 
 
-def test_identical_obstacles_are_grouped_and_the_rest_are_counted(wording) -> None:
+def test_each_cause_is_named_with_its_objects_and_only_the_first_two_are_quoted(wording) -> None:
     standing = [obstacle("Pod a"), obstacle("Pod b"), obstacle("Pod c"), obstacle(said="x"), obstacle(said="y")]
     described = obstacles.describe_obstacles(standing)
-    assert described.count("FailedMount") == 2
-    assert "Pod b" not in described
+    assert (described.count("FailedMount"), described.count(":")) == (3, 2)
+    assert "Pods a, b, c" in described
     assert described == wording
+
+
+def test_messages_that_differ_only_in_their_object_are_quoted_once() -> None:
+    said = "0/3 nodes are available: {} needs 1,024 more bytes. preemption: not helpful"
+    standing = [obstacle(f"Pod {name}", said=said.format(name)) for name in ("first", "second")]
+    described = obstacles.describe_obstacles(standing)
+    assert (described.count("are available"), "Pods first, second" in described) == (1, True)
+    assert "preemption" not in described
 
 
 def test_advice_addresses_the_first_obstacle() -> None:
@@ -94,7 +102,7 @@ def test_obstacles_appear_in_the_attempt_message_and_candidate_details() -> None
     attempt = given.attempt(given.candidate("a"), result, message="waiting")
     attempt = obstacles.attempt_with_obstacles(attempt, [obstacle("Pod r-a")])
     described = obstacles.describe_obstacles([obstacle("Pod r-a")])
-    assert all(data in described for data in ("Pod r-a", "FailedMount", "Kubelet"))
+    assert all(data in described for data in ("Pod r-a", "FailedMount"))
     assert attempt.message == obstacles.add_obstacles("waiting", [obstacle("Pod r-a")])
     assert [c.detail for c in attempt.candidates] == [described, "the volume holds no ledger"]
 

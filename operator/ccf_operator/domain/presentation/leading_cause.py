@@ -1,0 +1,64 @@
+"""Decides which obstacles share a cause, and which cause keeps a recovery from reading its volumes.
+
+The status, `recovery plan` and the choice of a runbook all ask these functions, so that they agree. The functions read
+only the status.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+
+from ccf_operator.api.attempt_status import Candidate, CandidateResult
+from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason
+from ccf_operator.api.reasons import Reason
+from ccf_operator.api.status import NetworkStatus
+from ccf_operator.domain.obstacles.tracking import obstacles_of
+
+NO_SPACE = frozenset({ObstacleReason.VOLUME_FULL, ObstacleReason.VOLUME_TOO_FULL})
+
+_PARTICULARS = re.compile(r"\b(?:pvc|csi)-[0-9a-f-]{8,}|\d[\d,]* (?:more )?bytes|-[0-9a-f]{5}-\d+\b")
+"""The parts of a message that differ between objects with the same problem: IDs, sizes and the numbers of nodes."""
+_NOT_LOST = (None, CandidateResult.UNREACHABLE, CandidateResult.TIMED_OUT)
+
+
+def by_cause(obstacles: Iterable[Obstacle]) -> list[list[Obstacle]]:
+    """Group the obstacles that report the same problem about different objects. The order is kept."""
+    groups: dict[tuple[str, ...], list[Obstacle]] = {}
+    for one in obstacles:
+        problem = _PARTICULARS.sub("", re.sub(rf"\b{re.escape(one.object_name)}\b", "", one.message))
+        groups.setdefault((one.source.value, one.reason, one.object_kind, problem), []).append(one)
+    return list(groups.values())
+
+
+def obstacles_of_candidates(status: NetworkStatus, candidates: Iterable[Candidate]) -> list[Obstacle]:
+    """Return the obstacles of the volumes and the pods of these candidates."""
+    return obstacles_of(status.obstacles, {name for one in candidates for name in (one.volume, one.node) if name})
+
+
+def leading_cause(status: NetworkStatus) -> list[Obstacle]:
+    """Return the obstacles with the first cause that holds up a candidate. The list is empty if none is known."""
+    attempt = status.attempt
+    if attempt is None or attempt.winner is not None:
+        return []
+    return next(iter(by_cause(obstacles_of_candidates(status, attempt.candidates))), [])
+
+
+def lacks_space(status: NetworkStatus) -> bool:
+    """Return whether full volumes are the leading cause."""
+    return any(one.reason in NO_SPACE for one in leading_cause(status))
+
+
+def is_only_obstructed(status: NetworkStatus) -> bool:
+    """Return whether a recovery has no ledger only because an obstacle keeps it from reading each volume."""
+    attempt = status.attempt
+    if attempt is None or attempt.reason is not Reason.NOTHING_RECOVERED or not attempt.candidates:
+        return False
+    if attempt.pinned is not None:
+        return False
+    return all(one.result in _NOT_LOST and obstacles_of_candidates(status, [one]) for one in attempt.candidates)
+
+
+def is_volume_full(status: NetworkStatus, volume: str) -> bool:
+    """Return whether a volume lacks disk space."""
+    return any(one.reason in NO_SPACE for one in obstacles_of(status.obstacles, {volume}))

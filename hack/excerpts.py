@@ -26,9 +26,9 @@ def printed(renderable: RenderableType) -> str:
     return "\n".join(line.rstrip() for line in capture.get().splitlines()).strip("\n")
 
 
-def status_screen(observed: ObservedNetwork) -> str:
+def status_screen(observed: ObservedNetwork, *, verbose: bool = False) -> str:
     """Return the output of `kubectl ccf status`."""
-    return printed(screen(observed.network, observed.node_answers, observed.now))
+    return printed(screen(observed.network, observed.node_answers, observed.now, verbose=verbose))
 
 
 def sections(text: str, *titles: str) -> str:

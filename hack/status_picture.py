@@ -21,8 +21,7 @@ from hack.written_page import write_page
 from model.world import World  # type: ignore[import-not-found]
 from support.cli.phases import observe  # type: ignore[import-not-found]
 
-COLUMNS = 120
-FIRST_OMITTED_SECTION = "Nodes"
+COLUMNS = 100
 
 # Rich's default template loads a web font and draws a window frame.
 TEMPLATE = """\
@@ -49,16 +48,16 @@ def screen_after_quorum_loss() -> list[list[Segment]]:
     world.kill(*world.serving()[:2])
     world.settle()
     observed = observe(world)
-    return plain(COLUMNS).render_lines(screen(observed.network, observed.node_answers, observed.now), pad=False)
+    shown = screen(observed.network, observed.node_answers, observed.now, verbose=False)
+    return plain(COLUMNS).render_lines(shown, pad=False)
 
 
 def picture() -> str:
-    """Return the first sections of the screen as an SVG image."""
+    """Return the screen as an SVG image."""
     lines = screen_after_quorum_loss()
-    end = next(number for number, line in enumerate(lines) if line and line[0].text.startswith(FIRST_OMITTED_SECTION))
     console = Console(width=COLUMNS, record=True, file=io.StringIO())
     console.print(Text("$ kubectl ccf status bank", style="dim"))
-    console.print(SegmentLines(lines[:end], new_lines=True), end="")
+    console.print(SegmentLines(lines, new_lines=True), end="")
     return console.export_svg(theme=DEFAULT_TERMINAL_THEME, code_format=TEMPLATE, unique_id="status")
 
 

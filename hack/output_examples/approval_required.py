@@ -11,7 +11,7 @@ from support.cli.phases import observe  # type: ignore[import-not-found]
 
 
 def status_with_two_volumes_unread() -> str:
-    return sections(status_screen(observe(both_hosts_tainted())), SUMMARY, "Recovery attempt")
+    return sections(status_screen(observe(both_hosts_tainted()), verbose=True), SUMMARY, "Recovery attempt")
 
 
 def history() -> str:

@@ -12,7 +12,7 @@ def status_with_two_hosts_off() -> str:
 
 
 def candidates_after_one_host_returned() -> str:
-    attempt = sections(status_screen(observe(recovered_after_one_host_returned())), "Recovery attempt")
+    attempt = sections(status_screen(observe(recovered_after_one_host_returned()), verbose=True), "Recovery attempt")
     return lines_with(attempt, "Recovery attempt", "VOLUME", " Recovered ", " Unreachable ")
 
 

@@ -39,6 +39,7 @@ EXAMPLES: dict[str, dict[str, str]] = {
     "reopen": {"Complete a recovery with your saved keys": f"reopen bank {_KNOWN}"},
     "status": {
         "Show the network named bank": "status bank",
+        "Show everything during an outage": "status bank --verbose",
         "Watch a network in another namespace": "status bank -n prod --watch",
     },
     "check": {

@@ -12,10 +12,15 @@ from ccf_operator.cli.views.screen import screen
 from support.cli.phases import ObservedNetwork
 
 
-def shown(observed: ObservedNetwork, width: int = 80, *flags: str, staleness: Staleness | None = None) -> str:
+def shown(
+    observed: ObservedNetwork, width: int = 80, *flags: str, staleness: Staleness | None = None, verbose: bool = True
+) -> str:
     out = plain(width)
     with selecting(flags), out.capture() as captured:
-        out.print(screen(observed.network, observed.node_answers, observed.now, staleness=staleness), crop=False)
+        out.print(
+            screen(observed.network, observed.node_answers, observed.now, staleness=staleness, verbose=verbose),
+            crop=False,
+        )
     return "".join(f"{line.rstrip()}\n" for line in captured.get().splitlines())
 
 

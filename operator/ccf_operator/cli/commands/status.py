@@ -35,6 +35,7 @@ WATCH_INTERVAL = 2.0
 """With --watch, the screen refreshes after this many seconds."""
 
 Watch = Annotated[bool, typer.Option("--watch", "-w", help="Refresh every two seconds until you press Ctrl-C.")]
+Verbose = Annotated[bool, typer.Option("--verbose", help="Show every section and option during an outage too.")]
 Offline = Annotated[
     bool, typer.Option("--offline", help="Do not query the nodes. Read only the CCFNetwork and its pods.")
 ]
@@ -54,13 +55,15 @@ async def status(
     kubectl: Kubectl,
     name: NetworkName,
     watch: Watch = False,
+    verbose: Verbose = False,
     output: Output = Format.TEXT,
     offline: Offline = False,
     connectivity: Connectivity = Route.AUTO,
 ) -> None:
     """Show the state of a network and what to do next.
 
-    The output includes the phase, who must act, the quorum, the nodes, the volumes and recent recoveries. In a narrow
+    The output includes the phase, who must act, the quorum, the nodes, the volumes and recent recoveries. During an
+    outage, it has only the cause, the impact, the next step and the runbook, unless you add --verbose. In a narrow
     terminal, node and volume names are shortened, for example to …-0f1e2-3.
 
     If the pods or the nodes contradict the stored status, the output shows the differences first, and how to check the
@@ -74,7 +77,7 @@ async def status(
             return Observation(network) if offline else await _query(kubectl, open_routes, network)
 
         if not watch:
-            show(await observe(network), output)
+            show(await observe(network), output, verbose=verbose)
             return
         out = console()
         alternate = out.is_terminal and output is Format.TEXT
@@ -82,9 +85,9 @@ async def status(
             while True:
                 observation = await observe(network)
                 if alternate:
-                    redraw(out, _render(observation))
+                    redraw(out, _render(observation, verbose=verbose))
                 else:
-                    show(observation, output)
+                    show(observation, output, verbose=verbose)
                 await asyncio.sleep(WATCH_INTERVAL)
                 network = await _reload(kubectl, network)
 
@@ -113,17 +116,18 @@ async def _query(kubectl: Kubectl, open_routes: Routes, network: Network) -> Obs
         return Observation(network, node_answers, Governance(problem=failure.why))
 
 
-def show(observation: Observation, output: Format) -> None:
+def show(observation: Observation, output: Format, *, verbose: bool) -> None:
     """Print one observation in the requested format."""
     if output is Format.TEXT:
-        console().print(_render(observation), crop=False)
+        console().print(_render(observation, verbose=verbose), crop=False)
     else:
         write(document(observation), output)
 
 
-def _render(observation: Observation) -> RenderableType:
+def _render(observation: Observation, *, verbose: bool) -> RenderableType:
     network, node_answers, now = observation.network, observation.node_answers, datetime.now(UTC)
-    return screen(network, node_answers, now, observation.governance, judge_staleness(network, node_answers, now))
+    staleness = judge_staleness(network, node_answers, now)
+    return screen(network, node_answers, now, observation.governance, staleness, verbose=verbose)
 
 
 def document(observation: Observation) -> dict[str, Any]:

@@ -7,6 +7,7 @@ import re
 from rich.text import Text
 
 from ccf_operator.api.node_status import PodState
+from ccf_operator.api.obstacle_status import ObstacleSource
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind, Actor
 from ccf_operator.api.service_status import Verdict
@@ -16,8 +17,12 @@ from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.display.formatting import sentence
 from ccf_operator.cli.display.output import Commands
 from ccf_operator.cli.display.status_text import paragraphs
+from ccf_operator.domain.presentation.aftermath import NEW_CERTIFICATE
+from ccf_operator.domain.presentation.leading_cause import is_only_obstructed, lacks_space, leading_cause
 from ccf_operator.domain.presentation.machine_advice import REPLACE_NAME
-from ccf_operator.domain.presentation.message import WITHOUT_PLUGIN
+from ccf_operator.domain.presentation.message import OTHER_OPTIONS, WITHOUT_PLUGIN
+from ccf_operator.domain.presentation.reasons import Runbook, runbook_of
+from ccf_operator.domain.presentation.takeover_summary import has_no_other_site
 from ccf_operator.model.command_lines import plugin_command, taint_command
 
 MEMBERS = "the members"
@@ -31,21 +36,53 @@ _AUTOMATIC_STEPS = {
 }
 
 
-def advise(network: Network) -> list[Text | Commands]:
-    """Return who must act, and the operator's instructions."""
+def advise(network: Network, *, verbose: bool = True) -> list[Text | Commands]:
+    """Return who must act, and the operator's instructions. Unless `verbose` is set, the last resorts are left out."""
+    first, has_others, _ = network.status.next_step.partition(f"\n{OTHER_OPTIONS}\n")
+    if verbose or not has_others:
+        return _advise(network, network.status.next_step, reviews_first=True)
+    plan = Commands(((plugin_command("recovery", "plan", network.name), ""),))
+    return [*_advise(network, first, reviews_first=False), Text("For other options, run:"), plan]
+
+
+def runbook_for(network: Network) -> Runbook | None:
+    """Return the runbook for the cause of the network's state. Without a more specific cause, the reason selects it."""
+    status = network.status
+    if _is_restored_cluster(network):
+        return Runbook.CLUSTER_LOST
+    if lacks_space(status):
+        return Runbook.VOLUME_FILLING
+    if is_only_obstructed(status) and leading_cause(status)[0].source is ObstacleSource.KUBELET:
+        return Runbook.NODES_NOT_STARTING
+    return runbook_of(status.phase, status.reason)
+
+
+def _is_restored_cluster(network: Network) -> bool:
+    """Return whether the network is a copy of its archive's owner, until the members are asked to open it."""
+    status, site = network.status, network.status.archive
+    if site is None or status.is_unclaimed:
+        return status.is_unclaimed
+    gave_way = site.memory is not None and site.memory.stopped_copy == network.uid and has_no_other_site(site)
+    if status.is_superseded:
+        return gave_way
+    awaits_decision = status.reason in (Reason.APPROVAL_REQUIRED, Reason.ARCHIVE_UNREACHABLE)
+    return awaits_decision and (status.copied_from is not None or (gave_way and site.promotion is not None))
+
+
+def _advise(network: Network, next_step: str, *, reviews_first: bool) -> list[Text | Commands]:
     status, required = network.status, network.status.required_action
-    text = re.sub(rf"\n{re.escape(WITHOUT_PLUGIN)}\n.*", "", status.next_step)
+    text = re.sub(rf"\n{re.escape(WITHOUT_PLUGIN)}\n.*", "", next_step)
     if required is None:
         automatic = _AUTOMATIC_STEPS.get(status.phase)
         if status.is_standby:
             automatic = None if status.reason == Reason.FOLLOWING else "If this state lasts, follow the runbook."
         return _adapted(text or automatic or _nothing_to_do(status), network)
-    if required.command is not None and "kubectl " not in text:  # previous operator releases can omit the command
+    if required.command is not None and "kubectl " not in status.next_step:  # previous releases can omit it
         text += f"\n{required.command}"
     parts: list[Text | Commands] = [
         Text(f"For {MEMBERS if required.actor is Actor.MEMBERS else ON_CALL}:", style="ask")
     ]
-    if required.kind is ActionKind.DECIDE:
+    if required.kind is ActionKind.DECIDE and reviews_first:
         plan = plugin_command("recovery", "plan", network.name)
         parts += [Text("First review your options and the possible data loss:"), Commands(((plan, ""),))]
     return parts + _adapted(text, network)
@@ -54,7 +91,7 @@ def advise(network: Network) -> list[Text | Commands]:
 def _nothing_to_do(status: NetworkStatus) -> str:
     if status.phase is Phase.RUNNING and status.placement.survives_host_loss is False:
         return "No action is urgent, but the loss of one Kubernetes node can stop the service. See Placement below."
-    return "No action is required."
+    return "No other action is required." if NEW_CERTIFICATE in status.message else "No action is required."
 
 
 def _adapted(text: str, network: Network) -> list[Text | Commands]:

@@ -28,6 +28,7 @@ from ccf_operator.cli.display.formatting import clock, mebibytes, shorten, since
 from ccf_operator.cli.display.output import Rows, Steps, marked, titled
 from ccf_operator.cli.display.status_text import paragraphs
 from ccf_operator.domain.backup_text import describe_backups, restored_backups
+from ccf_operator.domain.presentation.leading_cause import is_only_obstructed, is_volume_full
 from ccf_operator.domain.recovery.archive_copies import archive_copies
 from ccf_operator.domain.recovery.data_loss.sentences import describe_cause, describe_verdict
 from ccf_operator.domain.recovery.data_loss.verdict import recorded_data_loss
@@ -45,17 +46,25 @@ def attempt_section(network: Network, attempt: Attempt, now: datetime) -> Render
     if attempt.start is not None:
         parts.append(Text(f"Started by {describe_decision(attempt.start)}"))
     parts += map(Text, describe_backups(restored_backups(status)))
-    parts.append(_candidates(network.name, attempt, now))
+    parts.append(_candidates(network, attempt, now))
     parts += archive_notes(status, attempt)
     parts.append(timeline_line(attempt.timeline))
     if attempt.base_high_water_mark:
         parts.append(
             Text.assemble(("Last commit that this operator knows  ", "dim"), str(attempt.base_high_water_mark))
         )
-    unsaid = [line for line in attempt.possible_loss if line not in status.message]
-    parts += [marked("Possible data loss:", shorten(line), "bad") for line in unsaid]
-    parts += [marked("Fork:", shorten(line), "bad") for line in attempt.forks]
-    return titled(f"Recovery attempt {attempt.number}", *parts)
+    return titled(f"Recovery attempt {attempt.number}", *parts, *unreported_risks(status))
+
+
+def unreported_risks(status: NetworkStatus) -> list[RenderableType]:
+    """Render the forks of the current attempt, and the possible losses that the status message does not name."""
+    if status.attempt is None or is_only_obstructed(status):
+        return []
+    unsaid = [line for line in status.attempt.possible_loss if line not in status.message]
+    return [
+        *(marked("Possible data loss:", shorten(line), "bad") for line in unsaid),
+        *(marked("Fork:", shorten(line), "bad") for line in status.attempt.forks),
+    ]
 
 
 def describe_decision(decided: Approval | Start) -> str:
@@ -63,15 +72,15 @@ def describe_decision(decided: Approval | Start) -> str:
     return f"{decided.decision}: {decided.reason}" if decided.reason else decided.decision
 
 
-def _candidates(network: str, attempt: Attempt, now: datetime) -> RenderableType:
-    rows = Rows("", "volume", "result", "TxID", "candidate", "", network=network)
+def _candidates(network: Network, attempt: Attempt, now: datetime) -> RenderableType:
+    rows = Rows("", "volume", "result", "TxID", "candidate", "", network=network.name)
     chosen = attempt.winner.volume if attempt.winner is not None else None
     for candidate in attempt.candidates:
         won = candidate.volume == chosen
         rows.add(
             Text("★" if won else "", style="good"),
             candidate.volume,
-            _result(candidate, now),
+            _result(network.status, candidate, now),
             str(candidate.tx_id or "–"),
             candidate.node or "–",
             Text("chosen" if won else "", style="good"),
@@ -104,10 +113,16 @@ def details(candidates: Sequence[Candidate]) -> list[RenderableType]:
 _STYLES = {CandidateResult.RECOVERED: "good", CandidateResult.SURPASSED: "dim"}
 
 
-def _result(candidate: Candidate, now: datetime) -> Text:
-    if candidate.result is not None:
-        return Text(candidate.result.value, style=_STYLES.get(candidate.result, "bad"))
-    return Text(describe_progress(candidate, now), style="busy")
+def _result(status: NetworkStatus, candidate: Candidate, now: datetime) -> Text:
+    style = "busy" if candidate.result is None else _STYLES.get(candidate.result, "bad")
+    return Text(describe_result(status, candidate, now), style=style)
+
+
+def describe_result(status: NetworkStatus, candidate: Candidate, now: datetime) -> str:
+    """Describe the result of a candidate, or its progress if it has none."""
+    if candidate.result is CandidateResult.UNREACHABLE and is_volume_full(status, candidate.volume):
+        return "Volume full"
+    return candidate.result.value if candidate.result is not None else describe_progress(candidate, now)
 
 
 def describe_progress(candidate: Candidate, now: datetime) -> str:

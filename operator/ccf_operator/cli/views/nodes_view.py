@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from datetime import datetime
 
 from rich.console import RenderableType
@@ -43,7 +43,7 @@ def nodes_section(
     parts: list[RenderableType] = [rows] if shown or network.foreign_pods else [Text("None yet.", style="dim")]
     if staleness is None:
         parts += _notes(status, shown)
-    parts += _foreign_pod_notes(network, node_answers)
+    parts += foreign_pod_notes(network, node_answers, network.foreign_pods)
     if past:
         parts.append(Text(f"Not shown: {counted(past, 'terminated node')}.", style="dim"))
     if staleness is None:
@@ -191,10 +191,12 @@ def _foreign_state(network: Network, pod: Pod) -> Text:
     return Text("foreign pod", style="bad")
 
 
-def _foreign_pod_notes(network: Network, node_answers: Mapping[str, NodeAnswers]) -> list[RenderableType]:
+def foreign_pod_notes(
+    network: Network, node_answers: Mapping[str, NodeAnswers], foreign: Iterable[Pod]
+) -> list[RenderableType]:
     """Render the advice for the foreign pods. A restored namespace has many, so pods with the same advice share it."""
     pods_by_note: dict[str, list[str]] = {}
-    for pod in network.foreign_pods:
+    for pod in foreign:
         pods_by_note.setdefault(_describe_foreign_pod(network, pod, node_answers.get(pod.name)), []).append(pod.name)
     parts: list[RenderableType] = []
     for note, pods in pods_by_note.items():

@@ -12,9 +12,11 @@ from ccf_operator.cli.display.status_text import labelled_paragraphs
 from ccf_operator.domain.presentation.availability import fails_clients_despite_quorum
 from ccf_operator.domain.presentation.conditions import ConditionType
 from ccf_operator.domain.presentation.durability_summary import DURABILITY_PROBLEMS
+from ccf_operator.domain.presentation.leading_cause import lacks_space
 from ccf_operator.domain.presentation.volume_summary import ExpansionReason
 
 _INCIDENT_PHASES = (Phase.DEGRADED, Phase.RECOVERING, Phase.AWAITING_MEMBERS, Phase.BLOCKED)
+_ABOUT_SPACE = (ConditionType.VOLUME_FILLING, ConditionType.VOLUMES_EXPANDING)
 _STUCK_EXPANSIONS = (ExpansionReason.REFUSED, ExpansionReason.FAILED, ExpansionReason.REMOUNT_REQUIRED)
 
 _CAN_WAIT: dict[str, str] = {
@@ -39,13 +41,27 @@ def describe_impact(status: NetworkStatus) -> str:
     return ""
 
 
+def is_outage(status: NetworkStatus) -> bool:
+    """Return whether the network should serve clients, but cannot or may not."""
+    is_held = status.phase is Phase.BLOCKED and service_health(status) is not ServiceHealth.UP
+    return not status.is_standby and (is_held or bool(describe_impact(status)))
+
+
+def outage_warnings(status: NetworkStatus) -> list[RenderableType]:
+    """Render the warnings that may name the cause of an outage, except those that would repeat the message."""
+    omitted = {*_CAN_WAIT, *(_ABOUT_SPACE if lacks_space(status) else ())}
+    return [_warning(one) for one in status.conditions if _is_warning(one) and one.type not in omitted]
+
+
+def _warning(condition: Condition) -> RenderableType:
+    return Group(*labelled_paragraphs("Warning:", condition.message, "warn"))
+
+
 def warning_sections(status: NetworkStatus) -> list[RenderableType]:
     """Render the conditions that are only warnings. During an incident, those that can wait share one line."""
     warnings = [condition for condition in status.conditions if _is_warning(condition)]
     postponed = [one for one in warnings if one.type in _CAN_WAIT] if _has_incident(status) else []
-    sections: list[RenderableType] = [
-        Group(*labelled_paragraphs("Warning:", one.message, "warn")) for one in warnings if one not in postponed
-    ]
+    sections = [_warning(one) for one in warnings if one not in postponed]
     if postponed:
         sections.append(Text(f"This can wait: {', and '.join(_CAN_WAIT[one.type] for one in postponed)}.", style="dim"))
     return sections

@@ -27,12 +27,13 @@ from ccf_operator.cli.display.formatting import by_number, sentence, shorten
 from ccf_operator.cli.display.output import Rows, marked, titled
 from ccf_operator.cli.display.status_text import paragraphs
 from ccf_operator.cli.views.advice import out_of_service_commands
-from ccf_operator.cli.views.attempt_view import archive_notes, describe_progress, details, verdict_line
+from ccf_operator.cli.views.attempt_view import archive_notes, describe_result, details, verdict_line
 from ccf_operator.cli.views.choices import Choice, decide, fail_over, render_choices, stakes_of
 from ccf_operator.domain.backup_text import describe_backups, restored_backups
 from ccf_operator.domain.decisions.preconditions import why_not_cancel_start, why_not_decide, why_not_name_nodes
 from ccf_operator.domain.nodes.signs_of_life import describe_signs_of_life, nodes_seen_alive
 from ccf_operator.domain.presentation.consequences import of_taint
+from ccf_operator.domain.presentation.leading_cause import is_only_obstructed, leading_cause
 from ccf_operator.domain.presentation.recovery_summary import EVERY_LEDGER_READ
 from ccf_operator.domain.quorum.quorum_loss import deciding_minority
 from ccf_operator.domain.recovery.data_loss.coverage import has_read_every_ledger
@@ -224,6 +225,9 @@ def _approval_plan(network: Network, attempt: Attempt, abort: Choices) -> Recove
         pins = [decide(network, Action.PIN, f"Recovers up to TxID {c.tx_id}.", volume=c.volume) for c in ranking]
         choices = (*_if_possible(network, Action.PIN, *pins), *abort)
         return RecoveryPlan(_as_reported(status), _reasons(status, attempt), tuple(attempt.possible_loss), choices)
+    if best is None and leading_cause(status):
+        losses = () if is_only_obstructed(status) else tuple(attempt.possible_loss)
+        return RecoveryPlan(_as_reported(status), _reasons(status, attempt), losses, abort)
     if best is None:
         repair = _KEEP_FENCED if status.recovers_copies else "Bring back a missing volume or Kubernetes node."
         return RecoveryPlan(
@@ -242,10 +246,11 @@ def _approval_plan(network: Network, attempt: Attempt, abort: Choices) -> Recove
             tuple(attempt.possible_loss),
             (*_approval(network, "Accepts the loss of that service's transactions."), *abort),
         )
+    is_best_in_doubt = bool(attempt.forks or attempt.pinned) or best.volume in attempt.tried
     others = [
         decide(network, Action.PIN, f"Recovers up to TxID {c.tx_id} instead.", volume=c.volume)
         for c in ranking
-        if c is not best
+        if c is not best and (c.tx_id == best.tx_id or is_best_in_doubt)  # A shorter one otherwise only loses more.
     ]
     return RecoveryPlan(
         f"The operator is waiting for your approval. If you approve, it recovers volume {best.volume} up to TxID "
@@ -412,7 +417,7 @@ def render(network: Network, current_plan: RecoveryPlan, now: datetime) -> Rende
     if backups := describe_backups(restored_backups(network.status)):
         parts.append(titled("Backup", *map(Text, backups)))
     if attempt is not None:
-        candidates = [_ranking(network.name, attempt, now), *archive_notes(network.status, attempt)]
+        candidates = [_ranking(network, attempt, now), *archive_notes(network.status, attempt)]
         if attempt.winner is None and (older := volumes_without_candidate(network.status, attempt)):
             candidates.append(Text(f"Older volumes without a candidate: {len(older)}."))
         parts.append(titled(f"Candidates of attempt {attempt.number}, best first", *candidates))
@@ -450,14 +455,13 @@ def _is_loss_assessed(attempt: Attempt) -> bool:
     return attempt.winner is not None or (waits and attempt.reason not in _ARCHIVE_REASONS)
 
 
-def _ranking(network: str, attempt: Attempt, now: datetime) -> RenderableType:
+def _ranking(network: Network, attempt: Attempt, now: datetime) -> RenderableType:
     ranking = recovered_candidates(attempt.candidates)
     every = [*ranking, *(c for c in attempt.candidates if c not in ranking)]
-    rows = Rows("volume", "result", "TxID", "last signed", network=network)
+    rows = Rows("volume", "result", "TxID", "last signed", network=network.name)
     for candidate in every:
         survey = candidate.survey
         seen = "–" if survey is None else f"{survey.last_signed or 'empty'}{'' if survey.sound else ', damaged'}"
         seen += ", not compared" if candidate.awaits_comparison else ""
-        result = candidate.result.value if candidate.result else describe_progress(candidate, now)
-        rows.add(candidate.volume, result.rstrip(), str(candidate.tx_id or "–"), seen)
+        rows.add(candidate.volume, describe_result(network.status, candidate, now), str(candidate.tx_id or "–"), seen)
     return Group(rows, *details(every))

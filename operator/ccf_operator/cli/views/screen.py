@@ -19,15 +19,14 @@ from ccf_operator.cli.cluster.staleness import Certainty, Staleness
 from ccf_operator.cli.display.formatting import by_number, lineage, shorten, since
 from ccf_operator.cli.display.output import KUBERNETES_NODE, Cell, Commands, Rows, titled
 from ccf_operator.cli.display.status_text import labelled_paragraphs, paragraphs, without_repeats
-from ccf_operator.cli.views.advice import advise
-from ccf_operator.cli.views.attempt_view import attempt_section, history_section
+from ccf_operator.cli.views.advice import advise, runbook_for
+from ccf_operator.cli.views.attempt_view import attempt_section, history_section, unreported_risks
 from ccf_operator.cli.views.governance_view import Governance, governance_status_section, members_section
-from ccf_operator.cli.views.nodes_view import nodes_section
-from ccf_operator.cli.views.outage_view import describe_impact, warning_sections
+from ccf_operator.cli.views.nodes_view import foreign_pod_notes, nodes_section
+from ccf_operator.cli.views.outage_view import describe_impact, is_outage, outage_warnings, warning_sections
 from ccf_operator.cli.views.staleness_view import evidence_lines, operator_check
 from ccf_operator.domain.presentation.conditions import ConditionType
 from ccf_operator.domain.presentation.platform_summary import PlatformReason
-from ccf_operator.domain.presentation.reasons import Runbook, runbook_of
 from ccf_operator.domain.presentation.restore_summary import describe_volumes
 from ccf_operator.domain.volumes.dropped import kept_after_reuse
 from ccf_operator.model import names
@@ -52,17 +51,38 @@ def screen(
     now: datetime,
     governance: Governance | None = None,
     staleness: Staleness | None = None,
+    *,
+    verbose: bool = True,
 ) -> RenderableType:
     """Render the status screen of a network.
 
     `node_answers` maps node names to their responses, and is empty if the nodes were not queried.
     `governance` is set if the service is waiting for its members. `staleness` is the result of `judge_staleness`.
+    Unless `verbose` is set, the screen of an outage has only what you need for the next step.
     """
-    if staleness is None:
-        sections = _current_sections(network, node_answers, now, governance)
-    else:
+    if staleness is not None:
         sections = _stale_sections(network, node_answers, now, staleness)
+    elif is_outage(network.status) and not verbose:
+        sections = _outage_sections(network, node_answers, now, governance)
+    else:
+        sections = _current_sections(network, node_answers, now, governance)
     return Group(*(line for section in sections for line in (section, "")))
+
+
+def _outage_sections(
+    network: Network, node_answers: Mapping[str, NodeAnswers], now: datetime, governance: Governance | None
+) -> list[RenderableType]:
+    status = network.status
+    head = Group(_head(network, node_answers, now), *unreported_risks(status))
+    sections = [head, _next_step_section(network, verbose=False), *outage_warnings(status)]
+    if notes := foreign_pod_notes(network, node_answers, [pod for pod in network.foreign_pods if pod.end is None]):
+        sections.append(Group(*notes))
+    if governance is not None:
+        sections.append(members_section(governance))
+    if status.orphaned_volumes is not None and not status.volumes:
+        sections.append(_volumes(network))
+    more = Text("For the quorum, the nodes and the volumes, add --verbose.", style="dim")
+    return [*sections[:-1], Group(sections[-1], more)]
 
 
 def _current_sections(
@@ -156,7 +176,10 @@ def archive_sections(network: Network, *, shows_lag: bool = True, title: str = "
     site, archive = network.status.archive, network.archive
     parts: list[RenderableType] = []
     if site is not None and site.site is not None:
-        parts.append(Text(f"site {site.site} · role {site.role.value} · active site {site.active_site or 'unknown'}"))
+        owner = f"active site {site.active_site or 'unknown'}"
+        if network.status.is_superseded and site.active_site == site.site:
+            owner = "another network with the same site name owns the archive"
+        parts.append(Text(f"site {site.site} · role {site.role.value} · {owner}"))
         if site.tx_id is not None:
             parts.append(Text(f"The last change of site kept the ledger up to TxID {site.tx_id}."))
     if archive is not None:
@@ -169,12 +192,10 @@ def archive_sections(network: Network, *, shows_lag: bool = True, title: str = "
     return [titled(title, *parts)] if parts else []
 
 
-def _next_step_section(network: Network) -> RenderableType:
-    runbook = runbook_of(network.status.phase, network.status.reason)
-    if network.status.is_unclaimed:
-        runbook = Runbook.CLUSTER_LOST
+def _next_step_section(network: Network, *, verbose: bool = True) -> RenderableType:
+    runbook = runbook_for(network)
     page = [Text.assemble(("Runbook: ", "dim"), runbook.path)] if runbook is not None else []
-    return titled("Next", *advise(network), *page)
+    return titled("Next", *advise(network, verbose=verbose), *page)
 
 
 def _quorum(network: Network, now: datetime) -> RenderableType:

@@ -1,0 +1,14 @@
+"""The output in docs/runbooks/volume-filling.md."""
+
+from __future__ import annotations
+
+from hack.excerpts import status_screen
+from support.cli.incidents import volumes_full  # type: ignore[import-not-found]
+from support.cli.phases import observe_history  # type: ignore[import-not-found]
+
+
+def status_with_full_volumes() -> str:
+    return status_screen(observe_history(volumes_full()))
+
+
+EXAMPLES = {"full-volumes-status": status_with_full_volumes}

@@ -128,7 +128,7 @@ def test_exclusion_in_a_failover_says_that_the_announced_loss_needs_no_decision(
     west.decide(Action.EXCLUDE, volume=volume)
     reconcile_until(west, lambda: has_winner(west))
     assert west.status.attempt.excluded == [volume]
-    assert "failover announced needs no further approval" in warning
+    assert "If more can be lost than the failover announced" in warning
 
 
 def test_approval_of_a_complete_ledger_does_not_deny_the_loss_of_an_earlier_attempt():

@@ -382,7 +382,7 @@ MUTATIONS = (
         UnitTest(
             "histories.service.test_unadmitted_pods",
             "test_advice_for_candidates_that_are_not_admitted_points_to_admission",
-            {"knows_refusals": True},
+            {"knows_refusals": False},
         ),
     ),
     Mutation(

@@ -80,7 +80,7 @@ def test_candidates_start_within_five_minutes_after_an_injected_init_container_w
     run_for(history, 20 * 60)
     retry_at = min(candidate.retry_at for candidate in history.status.attempt.candidates)
     assert retry_at <= history.now + timedelta(minutes=5)
-    assert clock_time(retry_at) in history.status.message
+    assert clock_time(retry_at) in history.status.next_step
     assert "injected container mesh" in history.status.message
 
     history.repair_init_container()

@@ -226,8 +226,7 @@ def _approval_plan(network: Network, attempt: Attempt, abort: Choices) -> Recove
         choices = (*_if_possible(network, Action.PIN, *pins), *abort)
         return RecoveryPlan(_as_reported(status), _reasons(status, attempt), tuple(attempt.possible_loss), choices)
     if best is None and leading_cause(status):
-        losses = () if is_only_obstructed(status) else tuple(attempt.possible_loss)
-        return RecoveryPlan(_as_reported(status), _reasons(status, attempt), losses, abort)
+        return RecoveryPlan(_as_reported(status), _reasons(status, attempt), tuple(attempt.possible_loss), abort)
     if best is None:
         repair = _KEEP_FENCED if status.recovers_copies else "Bring back a missing volume or Kubernetes node."
         return RecoveryPlan(
@@ -421,7 +420,8 @@ def render(network: Network, current_plan: RecoveryPlan, now: datetime) -> Rende
         if attempt.winner is None and (older := volumes_without_candidate(network.status, attempt)):
             candidates.append(Text(f"Older volumes without a candidate: {len(older)}."))
         parts.append(titled(f"Candidates of attempt {attempt.number}, best first", *candidates))
-    lines = [marked("✗", shorten(line), "bad") for line in current_plan.possible_loss]
+    losses = () if is_only_obstructed(network.status) else current_plan.possible_loss  # No ledger was judged yet.
+    lines = [marked("✗", shorten(line), "bad") for line in losses]
     is_trusted = bool((network.spec.get("recovery") or {}).get("trustMachineDisks"))
     if attempt is not None and attempt.winner is not None and attempt.reason is not Reason.TWO_SERVICES:
         lines.insert(0, verdict_line(judge_data_loss(network.status, attempt, trusts_disks=is_trusted)))

@@ -22,7 +22,7 @@ from model.steps.scenarios import has_winner
 from model.steps.volumes import run_for, run_until
 from support.cli import incidents
 from support.cli.phases import observe_history
-from unit.cli.screens import shown
+from support.cli.screens import shown
 
 LINES, COLUMNS = 30, 80
 TRY_NOW = "kubectl ccf recovery abort bank -n default\nkubectl ccf recovery resume bank -n default"

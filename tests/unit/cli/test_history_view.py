@@ -10,7 +10,7 @@ from ccf_operator.cli.display.terminal import plain
 from ccf_operator.cli.views import recovery_plan
 from ccf_operator.cli.views.history_view import LOSS_RUNBOOK, attempt_details, history_list
 from support.cli.phases import WORLDS, observe
-from unit.cli.screens import shown
+from support.cli.screens import shown
 
 
 def text_of(view: RenderableType) -> str:

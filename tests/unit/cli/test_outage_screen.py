@@ -14,7 +14,7 @@ from ccf_operator.domain.presentation.consequence import WARNING
 from model.world import World
 from support.cli import phases
 from support.cli.phases import observe
-from unit.cli.screens import shown
+from support.cli.screens import shown
 
 FIRST_LINES, WIDTH = 20, 120
 

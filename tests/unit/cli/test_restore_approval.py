@@ -20,7 +20,7 @@ from ccf_operator.model.labels import VOLUME_ANNOTATION
 from model.world import World
 from support.cli import phases
 from support.cli.kubectl_stub import stub
-from unit.cli.screens import shown
+from support.cli.screens import shown
 from unit.cli.sessions import cluster_session
 
 BACKUP = {"name": "tuesday", "createdAt": "2026-03-03T02:00:07.000Z", "txID": "2.4040", "warning": "Drill?"}

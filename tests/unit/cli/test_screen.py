@@ -20,7 +20,7 @@ from ccf_operator.domain.nodes.ownership import describe_foreign_nodes
 from ccf_operator.model.txid import TxID
 from support.cli import phases
 from support.cli.phases import WORLDS, ObservedNetwork, observe
-from unit.cli.screens import shown
+from support.cli.screens import shown
 
 
 @pytest.mark.parametrize("width", [80, 160])

@@ -21,7 +21,7 @@ from model.world import World
 from support.cli import phases
 from support.cli.kubectl_stub import Stub, stub
 from support.cli.phases import WORLDS, ObservedNetwork
-from unit.cli.screens import shown
+from support.cli.screens import shown
 
 CLAIMS_OF_HEALTH = ("The service is open", "No action is required", "  serving", "3 serving", "open for", "  0\n")
 NO_ROUTE = NodeAnswers(problem="Port forwarding failed")

@@ -6,8 +6,8 @@ from ccf_operator.api.attempt_status import CandidateStage
 from ccf_operator.cli.commands.status import Observation, document
 from ccf_operator.cli.views.attempt_view import describe_progress
 from support.cli import phases
+from support.cli.screens import shown
 from support.domain.given import at, candidate
-from unit.cli.screens import shown
 
 
 def test_a_waiting_joiner_is_pending():

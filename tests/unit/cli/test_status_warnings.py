@@ -8,7 +8,7 @@ from ccf_operator.api.status import Condition
 from ccf_operator.cli.display.terminal import plain
 from ccf_operator.cli.views.screen import screen
 from support.cli.phases import WORLDS, observe
-from unit.cli.screens import shown
+from support.cli.screens import shown
 
 
 @pytest.mark.parametrize("status", ["True", "False", "Unknown"])

@@ -21,7 +21,7 @@ from ccf_operator.domain.helper_pods.lifecycle import WantedPod
 from ccf_operator.domain.helper_pods.outcome import waiting_cause
 from ccf_operator.domain.helper_pods.policy import Kind, kind_of
 from ccf_operator.domain.nodes.ledger_sources import is_known_as_damaged
-from ccf_operator.domain.nodes.termination import MACHINE_EVIDENCE
+from ccf_operator.domain.nodes.termination import was_lost_with_its_host
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.quorum.node_verdict import has_failed
 from ccf_operator.model import names
@@ -77,7 +77,7 @@ def _is_kubernetes_node_lost(view: BackupView) -> bool:
     evict it.
     """
     node = view.network.node(view.status.node or "") if view.network is not None else None
-    return node is not None and node.ended is not None and node.ended.evidence in MACHINE_EVIDENCE
+    return node is not None and was_lost_with_its_host(node)
 
 
 def _has_node_failed(view: BackupView) -> bool:

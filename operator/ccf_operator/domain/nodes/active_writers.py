@@ -13,7 +13,7 @@ from ccf_operator.api.node_status import Ended, NeverRan, NodeRecord, Terminatio
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.contract.stage_report import ExitCode, Report, parse_report
 from ccf_operator.domain.nodes.signs_of_life import nodes_seen_alive
-from ccf_operator.domain.nodes.termination import MACHINE_EVIDENCE, has_run
+from ccf_operator.domain.nodes.termination import has_run, was_lost_with_its_host
 
 
 def found_active_writer(record: NodeRecord) -> bool:
@@ -57,7 +57,7 @@ def _declared_lost(status: NetworkStatus) -> list[NodeRecord]:
     attempt = status.attempt
     if attempt is None or not any(one.attempt == attempt.number and has_run(one) for one in status.nodes):
         return []
-    declared = (one for one in status.nodes if one.ended is not None and one.ended.evidence in MACHINE_EVIDENCE)
+    declared = (one for one in status.nodes if was_lost_with_its_host(one))
     return [one for one in declared if one.attempt != attempt.number]
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from ccf_operator.api.node_status import Command, NodeRecord, PodState, TerminationEvidence
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.domain.nodes.termination import MACHINE_EVIDENCE, has_run
+from ccf_operator.domain.nodes.termination import has_run, was_lost_with_its_host
 
 
 def readers_of(status: NetworkStatus, record: NodeRecord) -> list[NodeRecord]:
@@ -29,7 +29,7 @@ def updated_boot_doubt(status: NetworkStatus, record: NodeRecord) -> bool | None
 
     A running candidate does not count yet, because its boot ID is recorded only after it has staged the volume.
     """
-    if record.may_share_boot or record.ended is None or record.ended.evidence not in MACHINE_EVIDENCE:
+    if record.may_share_boot or not was_lost_with_its_host(record):
         return record.may_share_boot
     past = (reader for reader in readers_of(status, record) if reader.ended is not None and _has_staged(reader))
     return any(not has_other_boot(reader, record) for reader in past) or None

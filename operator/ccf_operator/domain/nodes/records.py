@@ -44,6 +44,7 @@ from ccf_operator.domain.nodes.termination import (
     MACHINE_EVIDENCE,
     may_have_run_unseen,
     prove_pod_termination,
+    was_lost_with_its_host,
 )
 from ccf_operator.domain.observation import MachineView, Observation, PodView, is_attestation_refused
 from ccf_operator.domain.spec_digests import spec_of_node
@@ -389,7 +390,7 @@ def _names_needed(status: NetworkStatus) -> set[str | None]:
     needed: set[str | None] = {candidate.node for candidate in attempt.candidates} if attempt is not None else set()
     if attempt is not None:
         own = (record for record in status.nodes if record.attempt == attempt.number)
-        needed |= {it.name for it in own if it.ended is not None and it.ended.evidence in MACHINE_EVIDENCE}
+        needed |= {it.name for it in own if was_lost_with_its_host(it)}
     if status.service.public_key is None:
         needed |= {record.name for record in [r for r in status.nodes if r.command is Command.START][-1:]}
     return needed

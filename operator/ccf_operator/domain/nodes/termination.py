@@ -142,6 +142,11 @@ def may_be_running(record: NodeRecord) -> bool:
     return record.ended is None or may_have_run_unseen(record.ended)
 
 
+def was_lost_with_its_host(record: NodeRecord) -> bool:
+    """Return whether a node counts as terminated because its Kubernetes node was tainted or deleted."""
+    return record.ended is not None and record.ended.evidence in MACHINE_EVIDENCE
+
+
 def is_disproved(record: NodeRecord) -> bool:
     """Return whether a node that is recorded as never started has since turned out to have run."""
     ended = record.ended

@@ -14,7 +14,7 @@ from hashlib import sha256
 from ccf_operator.api.node_status import NodeRecord, PodState
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.nodes.termination import MACHINE_EVIDENCE, has_run
+from ccf_operator.domain.nodes.termination import has_run, was_lost_with_its_host
 from ccf_operator.domain.observation import CSIVolume, PersistentVolumeView
 
 RELEASED_WITHIN = timedelta(minutes=8)
@@ -86,7 +86,7 @@ def _held_disk(context: ReadOnlyContext, waiting: NodeRecord) -> HeldDisk | None
     reports = list(_storage_obstacles(context, waiting))
     obstacle = next((one for one in reports if _is_attached_elsewhere(one)), None)
     # Kubernetes writes that Event once, and only for a scheduled pod.
-    is_likely = not reports and _was_lost_with_its_host(holder) and _waits_for_zonal_disk(context, waiting)
+    is_likely = not reports and was_lost_with_its_host(holder) and _waits_for_zonal_disk(context, waiting)
     if obstacle is None and not is_likely:
         return None
     disk = HeldDisk(waiting, holder, holder.machine.name, holder.ended.at + RELEASED_WITHIN, obstacle)
@@ -97,12 +97,8 @@ def _held_disk(context: ReadOnlyContext, waiting: NodeRecord) -> HeldDisk | None
 def _last_user(context: ReadOnlyContext, waiting: NodeRecord) -> NodeRecord | None:
     """Return the last earlier node that ran on the volume, or whose host was lost while it may have had the disk."""
     earlier = (record for record in context.status.nodes_on_volume(waiting.volume) if record is not waiting)
-    users = (record for record in earlier if has_run(record) or _was_lost_with_its_host(record))
+    users = (record for record in earlier if has_run(record) or was_lost_with_its_host(record))
     return max(users, key=lambda record: record.generation, default=None)
-
-
-def _was_lost_with_its_host(record: NodeRecord) -> bool:
-    return record.ended is not None and record.ended.evidence in MACHINE_EVIDENCE
 
 
 def _storage_obstacles(context: ReadOnlyContext, waiting: NodeRecord) -> Iterator[Obstacle]:

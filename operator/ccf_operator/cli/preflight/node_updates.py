@@ -50,7 +50,7 @@ def judge_update(pod: Object, response: Object | Refused, context: DryRunContext
     elif response.message.startswith("Error from server (NotFound): pods "):
         return None
     elif patch_guard.REFUSAL in response.message:
-        reason = response.message[response.message.index(patch_guard.REFUSAL) :]
+        reason = patch_guard.without_policy_name(response.message)
         return Finding(NODE_UPDATE, Result.FAILURE, f"The patch guard refuses {what}: {reason}", _FIX)
     elif response.reason in (None, ObstacleReason.POD_REWRITTEN) and _INVALID_SPEC.search(response.message):
         message = f"The API server refuses {what}: {helpful_part(response.message)}"

@@ -87,7 +87,7 @@ def _add_steps(lines: list[str | None], steps: Sequence[Step]) -> None:
 
 
 def last_resorts(*steps: Step) -> list[Step]:
-    """Mark steps that help only if the other advice, or a wait that normally ends by itself, does not."""
+    """Mark steps that help only if the other advice, or a wait that normally ends automatically, does not."""
     return [replace(step, is_last_resort=True) for step in steps]
 
 

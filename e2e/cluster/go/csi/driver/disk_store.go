@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// diskStore keeps the disks and their attachments in a directory. zonal_disks.py reads the same files.
+// diskStore keeps the disks and their attachments in a directory. attached_disks.py reads the same files.
 //
 //	DISK.img               the disk's ext4 file system
 //	attached/MACHINE/DISK  a link to the loop device of the disk's only attachment

@@ -94,6 +94,13 @@ MUTATIONS = (
         _history("test_node_is_not_replaced_for_another_kind_of_refusal"),
     ),
     Mutation(
+        22,
+        "a rollout replaces nodes although clients cannot reach the new ones",
+        "domain.rollout.holds.hold_for_clients",
+        return_none,
+        _history("test_rollout_keeps_the_nodes_that_clients_can_reach_although_each_vote_takes_two_minutes"),
+    ),
+    Mutation(
         45,
         "the first refusal replaces a node",
         "domain.nodes.refused_labels.REFUSED_FOR",

@@ -322,7 +322,7 @@ MUTATIONS = (
     Mutation(
         22,
         "a Pending pod replaces a protected one",
-        "domain.rollout.pending_pods.pending_surge_node",
+        "domain.rollout.holds.pending_surge_node",
         _finds_nothing,
         UnitTest("histories.service.test_sidecars", "test_stopped_rollout_completes_after_the_fix", {"sidecar": None}),
     ),

@@ -14,6 +14,7 @@ from ccf_operator.model import labels
 from model import governed
 from model.admission import Policy
 from model.checks.member_endpoint import reachable_services, selected
+from model.kubernetes_model import IMAGES
 from model.site_history import active_site
 from model.steps.admission import is_ready, reopen_through_members_address, run_until, with_label
 from model.steps.running_service import backups, primary, run_for
@@ -29,8 +30,8 @@ from model.steps.scenarios import (
 )
 
 
-def running(nodes=3):
-    history = governed.opened(nodes)
+def running(nodes=3, **options):
+    history = governed.opened(nodes, **options)
     history.watch()
     history.settle()
     return history
@@ -181,6 +182,58 @@ def test_replacements_stop_if_a_new_node_is_refused_too_even_after_restarts():
 
     history.admission.policy = None
     run_until(history, lambda: is_ready(history) and history.status.refused_labels is None)
+
+
+def refuse_labels_of_new_nodes(history, how):
+    if how == "policy":
+        history.admission.policy = Policy.PREFIXES
+    else:
+        history.refused = frozenset({fx.LabelPod})
+
+
+@pytest.mark.parametrize("how", ["policy", "denial"])
+@pytest.mark.parametrize(("nodes", "kept"), [(3, 2), (1, 1)])
+def test_rollout_keeps_the_nodes_that_clients_can_reach_until_a_new_node_has_its_label(nodes, kept, how):
+    history = running(nodes)
+    refuse_labels_of_new_nodes(history, how)
+    history.correct_image(IMAGES[1])
+    run_for(history, 300, pause=5)
+    assert len(with_label(history, labels.TRAFFIC)) == kept
+    assert "The rollout waits until clients can reach" in history.status.message
+    assert history.status.next_step
+
+    history.admission.policy, history.refused = None, frozenset()
+    run_until(history, lambda: is_ready(history) and history.status.rollout.phase == "Complete")
+
+
+def test_rollout_keeps_the_nodes_that_clients_can_reach_although_each_vote_takes_two_minutes():
+    history = running(alone=False)
+    refuse_labels_of_new_nodes(history, "policy")
+    history.correct_image(IMAGES[1])
+    for _ in range(5):
+        run_for(history, 120, pause=10)
+        history.trust_and_remove()
+    assert len(with_label(history, labels.TRAFFIC)) == 2
+
+
+def test_only_node_is_not_replaced_for_the_label_of_the_members():
+    history = running(1)
+    history.admission.policy = Policy.PREFIXES
+    del history.cluster.pods[primary(history).pod].labels[labels.GOVERNANCE]
+    before = planned(history)
+    run_for(history, 60)
+    assert planned(history) == before
+    assert "CREATE" in history.status.next_step
+
+
+def test_scaling_down_removes_the_nodes_without_clients_first():
+    history = running(5)
+    history.refused = frozenset({fx.LabelPod})
+    for process in sorted(backups(history), key=lambda one: one.pod)[:2]:
+        del history.cluster.pods[process.pod].labels[labels.TRAFFIC]
+    history.spec = history.spec.model_copy(update={"nodes": 3})
+    run_until(history, lambda: len(history.processes()) == 3)
+    assert len(with_label(history, labels.TRAFFIC)) == 3
 
 
 def test_hung_node_that_cannot_lose_its_clients_is_replaced_before_the_timer():

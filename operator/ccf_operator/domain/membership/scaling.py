@@ -29,6 +29,7 @@ from ccf_operator.domain.nodes.sidecars import may_await_sidecar_volume
 from ccf_operator.domain.placement.departures import Outgoing, removal_order
 from ccf_operator.domain.quorum.node_verdict import is_behind, is_working
 from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes, unrecorded_nodes
+from ccf_operator.domain.quorum.traffic import has_clients
 from ccf_operator.domain.volumes.ledgers import damaged_volumes
 
 
@@ -174,15 +175,17 @@ def _spare(context: ReadOnlyContext, observed: ServiceView, unrecorded: Unrecord
     A node whose removal the operator member has proposed stays first, so that members are not asked about a different
     node in each reconcile. Next come own nodes without a known pod and then unresponsive nodes. Either may have failed
     unnoticed, and removing another node could then lose the quorum. Nodes with an incomplete ledger follow, then
-    the nodes in crowded zones, and then the newest nodes. A foreign node is never removable.
+    nodes that clients cannot reach, the nodes in crowded zones, and the newest nodes. A foreign node is never
+    removable.
     """
     trusted, proposed = observed.trusted, removals_by_operator_member(context, observed)
     incomplete = _incomplete(context.status, trusted)
-    removable = {node: (True, False, context.now, node) for node in unrecorded.own}
+    removable = {node: (True, False, False, context.now, node) for node in unrecorded.own}
     removable |= {
         record.node_id: (
             not is_working(observed, record, context.now),
             record.node_id in incomplete,
+            not has_clients(context, record),
             record.planned_at,
             record.name,
         )
@@ -191,7 +194,7 @@ def _spare(context: ReadOnlyContext, observed: ServiceView, unrecorded: Unrecord
     }
     ranks = {node: (node in proposed, *rank) for node, rank in removable.items()}
     in_order = sorted(ranks, key=ranks.__getitem__, reverse=True)
-    equally_urgent = [list(group) for _, group in groupby(in_order, key=lambda node: ranks[node][:3])]
+    equally_urgent = [list(group) for _, group in groupby(in_order, key=lambda node: ranks[node][:4])]
     return removal_order(context, trusted, equally_urgent)
 
 

@@ -9,6 +9,7 @@ must miss the node too. It contacts every node several times per second, so it a
 
 from __future__ import annotations
 
+from collections.abc import Set
 from datetime import timedelta
 
 from ccf_operator.api.node_status import NodeRecord
@@ -32,10 +33,20 @@ def nodes_for_clients(context: ReadOnlyContext) -> set[str]:
     """Return the names of the nodes that the client Service should select."""
     view = view_recorded_service(context)
     able = [record for record in context.status.live_nodes() if record.serves_complete_ledger and record.stop is None]
-    responsive = [it for it in able if not seems_hung(context, view, it, is_selected=_has_clients(context, it))]
+    responsive = [it for it in able if not seems_hung(context, view, it, is_selected=has_clients(context, it))]
     # This rule never removes a majority. If all of one seems to hang, the operator is cut off and the labels were lost.
     has_lost_labels = not responsive and len(able) >= majority(context.spec.nodes)
     return {record.name for record in (able if has_lost_labels else responsive)}
+
+
+def nodes_awaiting_clients(context: ReadOnlyContext, trusted: Set[str]) -> list[NodeRecord]:
+    """Return the `trusted` nodes that have caught up and hold the whole ledger, but lack the traffic label."""
+    return [
+        record
+        for record in context.status.live_nodes()
+        if record.node_id in trusted and record.joined_at is not None and record.backfill is None
+        if not has_clients(context, record)
+    ]
 
 
 def seems_hung(context: ReadOnlyContext, view: ServiceView, record: NodeRecord, *, is_selected: bool) -> bool:
@@ -57,7 +68,7 @@ def seconds_until_hung(context: ReadOnlyContext) -> float | None:
     view, waits = view_recorded_service(context), []
     for record in context.status.live_nodes():
         answers = context.observation.answers.get(record.name)
-        if answers is None or not gave_no_response(answers) or not _has_clients(context, record):
+        if answers is None or not gave_no_response(answers) or not has_clients(context, record):
             continue
         left = _time_until_missed(view, record)
         if left is not None and left > timedelta(0):
@@ -84,6 +95,7 @@ def _time_until_missed(view: ServiceView, record: NodeRecord) -> timedelta | Non
     return limit - timedelta(milliseconds=ack.last_received_ms)
 
 
-def _has_clients(context: ReadOnlyContext, record: NodeRecord) -> bool:
+def has_clients(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether the client Service selects a node's pod."""
     pod = context.pod(record)
     return pod is not None and pod.labels.get(labels.TRAFFIC) == "true"

@@ -44,8 +44,15 @@ from ccf_operator.domain.rollout.failures import (
     find_storage_class_failure,
     has_way_back,
 )
+from ccf_operator.domain.rollout.holds import (
+    Hold,
+    hold_for_clients,
+    hold_for_pod,
+    is_expendable,
+    is_unneeded_by_clients,
+    pending_surge_node,
+)
 from ccf_operator.domain.rollout.join_policy import awaits_host_data
-from ccf_operator.domain.rollout.pending_pods import describe_hold, is_expendable, pending_surge_node
 from ccf_operator.domain.rollout.revisions import (
     nodes_to_replace,
     outgoing_nodes,
@@ -70,8 +77,8 @@ class RolloutPlan:
     `surge` is the number of nodes allowed above `spec.nodes`. `unwanted` holds the CCF IDs of the trusted nodes to
     remove first. `in_progress` is whether nodes remain to be replaced. `replacement` holds the nodes to replace now,
     and is empty while the rollout is paused or stopped. `unhealthy` names the nodes that are replaced because they are
-    unhealthy. `outgoing` tells placement which nodes will leave. `held_by` is the new node whose Pending pod keeps it
-    from replacing any node.
+    unhealthy. `outgoing` tells placement which nodes will leave. `hold` is set if no old node may leave, because the
+    new nodes are worse.
     """
 
     surge: int = 0
@@ -80,7 +87,7 @@ class RolloutPlan:
     replacement: Replacement = field(default_factory=Replacement)
     unhealthy: frozenset[str] = frozenset()
     outgoing: Outgoing = field(default_factory=Outgoing)
-    held_by: NodeRecord | None = None
+    hold: Hold | None = None
 
 
 @dataclass(frozen=True)
@@ -142,18 +149,25 @@ def _plan_for_working_nodes(
     unhealthy = frozenset(record.name for record in old if is_unhealthy_for_long(context, record))
     ids = _ids([*old, *_in_pending_pods(context)])
     outgoing = outgoing_nodes(context, observed, old)
-    may_begin = not context.spec.rollout.paused and _blocker(context, observed) is None
+    may_leave, hold = old, hold_for_clients(context, trusted)
+    if hold is not None:
+        may_leave = [record for record in old if is_unneeded_by_clients(context, record)]
+    may_begin = bool(may_leave) and not context.spec.rollout.paused and _blocker(context, observed) is None
     surge = int(may_begin or _has_surge_node(context, observed))
     if context.spec.rollout.paused:
         return RolloutPlan(surge, ids, in_progress=True, unhealthy=unhealthy, outgoing=outgoing)
     unverified = _ids(unverified_new_nodes(context))
     joined = _caught_up(context).difference(unverified)
     best = best_to_replace(context, trusted, outgoing)
-    leaving = old if best == outgoing.candidates else [record for record in old if record.name in best]
+    leaving = may_leave
+    if best != outgoing.candidates:
+        leaving = [record for record in may_leave if record.name in best]
+    if hold is not None:
+        leaving = leaving or may_leave  # A node without clients leaves even if placement prefers another.
     if (pending := pending_surge_node(context, trusted, old)) is not None:
-        leaving = [record for record in leaving if is_expendable(context, record)]
+        leaving, hold = [record for record in leaving if is_expendable(context, record)], hold_for_pod(context, pending)
     replacement = Replacement(_ids(leaving), joined, _joins_through(context.status.nodes))
-    return RolloutPlan(surge, (*unverified, *ids), True, replacement, unhealthy, outgoing, None if leaving else pending)
+    return RolloutPlan(surge, (*unverified, *ids), True, replacement, unhealthy, outgoing, None if leaving else hold)
 
 
 def _caught_up(context: ReadOnlyContext) -> frozenset[str]:
@@ -211,8 +225,8 @@ def rollout_with_progress(
     if context.status.rollout is None or not plan.in_progress:
         return context.status.rollout
     rollout = context.status.rollout.model_copy()
-    if plan.held_by is not None and not changes.trust:
-        rollout.phase, rollout.message = describe_hold(context, plan.held_by)
+    if plan.hold is not None and not changes.trust:
+        rollout.phase, rollout.message = plan.hold.phase, plan.hold.message
     else:
         rollout.phase, rollout.message = _progress(context, observed, changes, rollout)
     rollout.remove = list(changes.replaced)

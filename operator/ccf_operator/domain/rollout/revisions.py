@@ -23,6 +23,7 @@ from ccf_operator.domain.placement.departures import Outgoing
 from ccf_operator.domain.quorum.eviction_protection import runs_in_pending_pod
 from ccf_operator.domain.quorum.node_verdict import is_working
 from ccf_operator.domain.quorum.service import ServiceView
+from ccf_operator.domain.quorum.traffic import has_clients
 from ccf_operator.domain.rollout.drained_machines import drained_machine
 from ccf_operator.domain.rollout.unhealthy_nodes import is_absent_for_long, is_unhealthy_for_long, is_worth_replacing
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_settings
@@ -95,7 +96,7 @@ def replacement_cause(
     # The replacement of a disrupted primary would join through it, and never contact another node.
     if record.name != observed.primary and disruption_of(record, context.pod(record)):
         return ReplacementCause.DISRUPTED
-    if needs_replacement(context.status, record.name):
+    if needs_replacement(context.status, record.name) and not _serves_alone(context, record):
         return ReplacementCause.LABELS_REFUSED
     if is_of_another_class(context, record.volume):
         return ReplacementCause.STORAGE_CLASS
@@ -108,6 +109,11 @@ def replacement_cause(
     if revision is not None and not revision.is_same(wanted_revision(context)):
         return ReplacementCause.OLD_REVISION
     return None
+
+
+def _serves_alone(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether all clients depend on this node. No other label is worth the risk of a second voter."""
+    return context.spec.nodes == 1 and has_clients(context, record)
 
 
 def is_proposed_as_unhealthy(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> bool:

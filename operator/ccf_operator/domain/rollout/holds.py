@@ -1,11 +1,14 @@
-"""Keeps a rollout from replacing a healthy node with one whose pod is Pending, which any drain could evict.
+"""Keeps a rollout from replacing a healthy node with a worse one (rule 22).
 
-Nothing is recorded as a failure. The kubelet retries the container, and the rollout continues as soon as it starts.
+Any drain could evict a node whose pod is Pending, and no client reaches a node without the traffic label. Nothing is
+recorded as a failure. The kubelet retries the container, the operator retries the label, and the rollout continues as
+soon as they succeed.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence, Set
+from dataclasses import dataclass
 from datetime import timedelta
 
 from ccf_operator.api.node_status import NodeRecord
@@ -17,12 +20,32 @@ from ccf_operator.domain.nodes.disruptions import disruption_of
 from ccf_operator.domain.nodes.pod_progress import has_start_error
 from ccf_operator.domain.nodes.sidecars import describe_idle_containers
 from ccf_operator.domain.quorum.eviction_protection import runs_in_pending_pod
+from ccf_operator.domain.quorum.traffic import has_clients, nodes_awaiting_clients
 from ccf_operator.domain.rollout.drained_machines import describe_obstructed_drain
 from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long
 from ccf_operator.domain.sentences import join_sentences
 
 STOPPED_AFTER = timedelta(seconds=30)
 """How long a container may fail to start before an administrator is needed. Its Secret may be just about to appear."""
+
+
+@dataclass(frozen=True)
+class Hold:
+    """Why a rollout replaces no node now."""
+
+    phase: RolloutPhase
+    message: str
+
+
+def hold_for_clients(context: ReadOnlyContext, trusted: Set[str]) -> Hold | None:
+    """Return why the rollout must keep the nodes that clients can reach, or None if they can reach all nodes."""
+    names = ", ".join(record.name for record in nodes_awaiting_clients(context, trusted))
+    return Hold(RolloutPhase.WAITING, f"The rollout waits until clients can reach {names}.") if names else None
+
+
+def is_unneeded_by_clients(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether clients lose nothing if a node without the traffic label replaces this node."""
+    return not has_clients(context, record) or is_expendable(context, record)
 
 
 def pending_surge_node(context: ReadOnlyContext, trusted: Set[str], old: Sequence[NodeRecord]) -> NodeRecord | None:
@@ -41,11 +64,11 @@ def is_expendable(context: ReadOnlyContext, record: NodeRecord) -> bool:
     return is_disrupted or is_unhealthy_for_long(context, record) or runs_in_pending_pod(context, record)
 
 
-def describe_hold(context: ReadOnlyContext, record: NodeRecord) -> tuple[RolloutPhase, str]:
-    """Return the phase and the message of a rollout that waits for this node's pod."""
+def hold_for_pod(context: ReadOnlyContext, record: NodeRecord) -> Hold:
+    """Return why the rollout waits for this node's Pending pod."""
     pod = context.pod(record)
     assert pod is not None
     is_stuck = has_start_error(pod) and context.now - (record.state_since or context.now) >= STOPPED_AFTER
     problem = f"The new pod {pod.name} is Pending, so no PodDisruptionBudget would protect it."
     message = join_sentences(problem, describe_idle_containers(pod), describe_obstructed_drain(context))
-    return RolloutPhase.STOPPED if is_stuck else RolloutPhase.STARTING_NODE, message
+    return Hold(RolloutPhase.STOPPED if is_stuck else RolloutPhase.STARTING_NODE, message)

@@ -64,6 +64,14 @@ class Deferral(OpenEnum):
     OTHER = "Other"
 
 
+class SpecTrial(OpenEnum):
+    """Whether the candidates use a spec whose rollout has stopped, because the previous revision fails too."""
+
+    RUNNING = "Running"
+    FAILED = "Failed"
+    OTHER = "Other"
+
+
 class AttemptPhase(StrEnum):
     """The phases of a disaster recovery attempt, in order."""
 
@@ -501,6 +509,21 @@ class Attempt(RecoveryBase):
     lossless_since: Internal[Moment | None] = Field(
         default=None, description="Time since which the candidates' results have ruled out data loss."
     )
+    has_newer_volume: Internal[bool | None] = Field(
+        default=None,
+        description="True if a later release of the operator had written a volume when the winner was chosen. That "
+        "volume may hold a later service, even if it was excluded.",
+    )
+    without_room_since: Internal[Moment | None] = Field(
+        default=None,
+        description="Time since which a candidate has fit on no Kubernetes node that works. Set only after a rollout "
+        "has stopped.",
+    )
+    spec_trial: Internal[SpecTrial | None] = Field(
+        default=None,
+        description="Running: candidates use the spec although its rollout has stopped, because they failed with the "
+        "previous revision. Failed: they failed with the spec too, and use the previous revision again.",
+    )
     is_loss_certain: Internal[bool | None] = Field(
         default=None, description="True if the winner was known to lack a committed transaction when it was chosen."
     )
@@ -612,6 +635,11 @@ class DataLoss(StatusModel):
         default=None,
         description="True if a tainted or deleted Node is the only doubt. A transaction was then lost only if that "
         "host still wrote after its disk was read.",
+    )
+    handed_over: bool | None = Field(
+        default=None,
+        description="True if the verdict RuledOut rests on a switchover. The previous site found nothing missing, "
+        "but this site cannot see whether that proof relied on `trustMachineDisks`.",
     )
 
 

@@ -142,6 +142,11 @@ class RolloutFailure(StatusModel):
         description="Value of `spec.storage.storageClassName` at the time of the failure, if it was the only change. "
         "The rollout resumes when that field changes.",
     )
+    unscheduled: Internal[bool | None] = Field(
+        default=None,
+        description="True if the new nodes failed only because their pods were not scheduled. A recovery may then try "
+        "the revision again.",
+    )
 
 
 class RolloutStatus(StatusModel):

@@ -135,6 +135,9 @@ class JoinFailures(StatusModel):
     no_snapshot: bool | None = Field(
         default=None, description="Whether the node failed because it required a snapshot and could not get one."
     )
+    unscheduled: Internal[bool | None] = Field(
+        default=None, description="True if the pod of each node that `count` includes was never scheduled."
+    )
     spec_digest: Internal[str | None] = Field(
         default=None,
         description="Digest of the spec fields from which the failed node was created. If they change, the operator "

@@ -208,6 +208,14 @@ def outlast_start_deadlines(history, count):
             history.settle()
 
 
+def restart_with_memory(history, hosts, memory):
+    """Resize VMs, which restarts them."""
+    for host in hosts:
+        history.cluster.power_off(host)
+        history.cluster.machines[host].memory = memory
+        history.cluster.power_on(host)
+
+
 def _retire_host(history, pick, how):
     """Drain a host and delete it. Only an autoscaler adds another."""
     host = _host(history, pick)

@@ -14,7 +14,9 @@ from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.spec import Retention
 from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
+from ccf_operator.domain.rollout.spec_trial import is_trial_running
 from ccf_operator.domain.volumes.scrub_reasons import MIN_INTERVAL
+from ccf_operator.model import labels
 from histories.cloud.cloud_events import (
     CLOUD,
     ON_DEMAND,
@@ -23,6 +25,7 @@ from histories.cloud.cloud_events import (
     change_pod_settings,
     outlast_start_deadlines,
     repair,
+    restart_with_memory,
 )
 from histories.seeded_search import search_seeds, shrink
 from histories.service.events import EVENT_HANDLERS, HARMLESS, Event
@@ -36,8 +39,8 @@ from model.cloud import (
     time_until_winner,
     with_leftover_volumes,
 )
-from model.kubernetes_model import Violation
-from model.steps.admission import is_ready, reopen_through_members_address, run_until
+from model.kubernetes_model import HOST_MEMORY, Violation
+from model.steps.admission import is_ready, reopen_through_members_address, run_until, with_label
 from model.steps.deleted_nodes import (
     ASSERTED,
     approve_in_advance,
@@ -248,6 +251,38 @@ def _with_unschedulable_spec(random):
     return [*_scatter(random, fault, events), *_random_events(random, 1, ("crash", "reboot"))]
 
 
+def recovers_with_a_stopped_spec(history, sequence):
+    """A rollout to smaller pods stops for lack of a host. Some hosts then shrink, among other faults."""
+    resize, *faults = sequence
+    history.request_memory(str(HOST_MEMORY // 2))
+    repair(history)
+    used = sorted({pod.machine for pod in history.processes()})
+    for machine in history.cluster.machines.values():
+        machine.tainted = machine.name not in used
+    history.request_memory(str(HOST_MEMORY // 8))
+    outlast_start_deadlines(history, 4)
+    apply_cloud_events(history, [Event("crash", resize.pick)])
+    restart_with_memory(history, used[resize.how % 3 :], HOST_MEMORY // 4)
+    for event in faults:
+        run_for(history, 10 * event.pick, pause=30)
+        history.counts["trial of a stopped spec"] += is_trial_running(history.status)
+        apply_cloud_events(history, [event])
+    recovers_when_repaired(history, [])
+
+
+def keeps_clients_during_rollouts(history, sequence):
+    """A policy begins to refuse the labels of new nodes at any moment of a rollout."""
+    history.watch()
+    history.cluster.add_host("b")
+    history.admission.changes.append((history.asked + sequence[0].pick, {"policy": Policy.PREFIXES}))
+    for event in sequence:
+        apply_cloud_events(history, [event])
+        for _ in range(6):
+            run_for(history, 30, pause=10)
+            assert len(with_label(history, labels.TRAFFIC)) >= 2, history.status.message
+    recovers_when_repaired(history, [])
+
+
 def survives_deleted_nodes(history, sequence):
     """The Nodes of a majority are deleted, with or without their VMs, and clients keep writing.
 
@@ -302,6 +337,10 @@ KINDS = {
         *_random_events(random, 1, [_DELETION]),
         *_random_events(random, random.choice((0, 0, 1, 2, 4)), CLOUD, HARMLESS),
     ],
+    recovers_with_a_stopped_spec: lambda random: _random_events(random, random.randrange(2, 6), CLOUD, HARMLESS),
+    keeps_clients_during_rollouts: lambda random: _random_events(
+        random, random.randrange(1, 4), ("new image", "replace nodes"), ("write", "day", "capacity")
+    ),
 }
 
 
@@ -318,7 +357,7 @@ def script_of(check, seed, *, with_extra_faults=True):
         leftovers,
         zones=random.choice(("abc", "abca")),
         # The snapshot interval of long ledgers is below the API's minimum, so their settings cannot be restored.
-        long_ledgers=random.random() < 0.6 and check is not outlives_unschedulable_spec,
+        long_ledgers=random.random() < 0.6 and check not in (outlives_unschedulable_spec, recovers_with_a_stopped_spec),
         trusts_disks=not leftovers and random.random() < 0.7,
         retention=random.choice(list(Retention)).value,
     )

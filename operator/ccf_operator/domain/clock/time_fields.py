@@ -32,6 +32,7 @@ TIME_FIELDS: Mapping[str, TimeRole] = {
     "Attempt.leaderless_since": TimeRole.WAIT,
     "Attempt.lossless_since": TimeRole.WAIT,
     "Attempt.stuck_since": TimeRole.WAIT,
+    "Attempt.without_room_since": TimeRole.WAIT,
     "AttemptSummary.ended_at": TimeRole.WAIT,
     "AttemptSummary.start": TimeRole.FIXED,
     "AttemptSummary.timeline": TimeRole.FIXED,

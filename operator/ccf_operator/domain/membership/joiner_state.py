@@ -480,17 +480,20 @@ def count_failure(failures: JoinFailures | None, record: NodeRecord, why: str, n
     at = record.ended.at if record.ended is not None else now
     same_spec = failures is not None and failures.spec_digest in (None, record.spec_digest)
     ccf_failure = describe_ccf_failure(record.ended) if record.ended is not None else None
+    earlier = failures if same_spec else None
+    is_unscheduled = record.state is PodState.UNSCHEDULED and (earlier is None or earlier.unscheduled)
     return JoinFailures(
-        count=failures.count + 1 if failures is not None and same_spec else 1,
+        count=earlier.count + 1 if earlier is not None else 1,
         last_at=at,
         message=f"Node {record.name} failed to join. {why}",
         node=record.name,
         said=ccf_failure,
         refused=refused_attestation(ccf_failure or ""),
-        attested=failures.attested if failures is not None and same_spec else None,
+        attested=earlier.attested if earlier is not None else None,
         out_of_memory=record.ended is not None and record.ended.out_of_memory,
         full_volume=record.volume if record.ended is not None and found_no_room(record.ended) else None,
         missing_bytes=missing_bytes(record.ended) if record.ended is not None else None,
         no_snapshot=True if record.ended is not None and found_no_snapshot(record.ended) else None,
+        unscheduled=True if is_unscheduled else None,
         spec_digest=record.spec_digest,
     )

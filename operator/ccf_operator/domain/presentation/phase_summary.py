@@ -50,6 +50,7 @@ from ccf_operator.domain.presentation.message import (
 from ccf_operator.domain.presentation.network_advice import check_isolated_operator
 from ccf_operator.domain.presentation.obstacle_advice import step_for
 from ccf_operator.domain.presentation.obstacles import QUOTED, add_obstacles, advise_on_obstacles
+from ccf_operator.domain.presentation.rollout_summary import add_stopped_rollout
 from ccf_operator.domain.presentation.stall_summary import add_stall
 from ccf_operator.domain.presentation.standby_summary import awaiting_takeover, describe_standby
 from ccf_operator.domain.presentation.stopped_nodes_advice import add_signs_of_life
@@ -97,6 +98,7 @@ def with_obstacles(state: PhaseState, message: Message) -> Message:
     message = message.with_advice(advise_on_obstacles(obstacles, context.namespace))
     message = add_held_disks(context, held, replace(message, problem=problem))
     # These come last, because their steps would otherwise hide the advice for an obstacle.
+    message = add_stopped_rollout(context, message)
     message = add_long_wait(state, message)
     message = active_site_summary.add_missing_archive(context, message)
     message = message.with_details(active_site_summary.describe_lost_bucket(context), describe_kept_volumes(context))

@@ -22,11 +22,12 @@ from ccf_operator.domain.presentation.message import (
 )
 from ccf_operator.domain.presentation.processor_advice import advise_on_refused_processor
 from ccf_operator.domain.quorum.node_verdict import has_all_nodes
-from ccf_operator.domain.rollout.failed_nodes import joiner_without_room
+from ccf_operator.domain.rollout.failed_nodes import NO_ROOM_AFTER, joiner_without_room
 from ccf_operator.domain.rollout.failures import awaits_permission
 from ccf_operator.domain.rollout.host_data import application_file, is_virtual, probed_host_data
 from ccf_operator.domain.rollout.join_policy import awaits_host_data
 from ccf_operator.domain.rollout.progress import describe_revisions
+from ccf_operator.domain.rollout.spec_trial import is_trial_running
 from ccf_operator.domain.sentences import join_sentences
 
 
@@ -69,6 +70,20 @@ def advise_on_rollout(context: ReadOnlyContext) -> Message | None:
         step = Step(f"{text} If you trust that value, propose it:", propose) if propose else Step(text)
         return for_members(ActionKind.ALLOW_CODE, step, command=step.command)
     return None
+
+
+def add_stopped_rollout(context: ReadOnlyContext, message: Message) -> Message:
+    """Say how candidates can use the spec, if those with the previous revision fit on no Kubernetes node."""
+    attempt = context.status.attempt
+    if attempt is None or attempt.without_room_since is None or is_trial_running(context.status):
+        return message
+    if context.now - attempt.without_room_since < NO_ROOM_AFTER:
+        return message
+    text = (
+        "The candidates have the previous revision, because the rollout has stopped. If only pods with the current "
+        "spec fit, run:"
+    )
+    return message.followed_by(optional(Step(text, offers.rollout(context, "resume"))))
 
 
 def _action_that_allows(context: ReadOnlyContext) -> tuple[str, Action | None]:

@@ -25,8 +25,11 @@ def find_failure(context: ReadOnlyContext, since: datetime, trusted: Set[str] = 
 
     `since` is when the rollout started or was resumed. `trusted` holds the CCF node IDs of the service's nodes.
     """
-    found = _crash(context, since, trusted) or _lag(context, since) or _failures_to_join(context, since)
-    return _as_failure(context, found or lost_writes(context, since))
+    return (
+        _as_failure(context, _crash(context, since, trusted) or _lag(context, since))
+        or _failure_to_join(context, since)
+        or _as_failure(context, lost_writes(context, since))
+    )
 
 
 def find_storage_class_failure(context: ReadOnlyContext, since: datetime) -> RolloutFailure | None:
@@ -35,17 +38,37 @@ def find_storage_class_failure(context: ReadOnlyContext, since: datetime) -> Rol
     Only join failures count. Old and new nodes have the same revision, so a crash or lag is no evidence against the
     change.
     """
-    failure = _as_failure(context, _failures_to_join(context, since))
+    failure = _failure_to_join(context, since)
     if failure is None:
         return None
     return failure.model_copy(update={"storage_class": context.spec.storage.storage_class_name})
 
 
-def _as_failure(context: ReadOnlyContext, found: tuple[str | None, str] | None) -> RolloutFailure | None:
+def failure_of_spec(context: ReadOnlyContext) -> RolloutFailure | None:
+    """Return the failure of the rollout to the spec's revision, unless an administrator has resumed the rollout.
+
+    A rollback, or a rollout that a storage class stopped, is no evidence against the revision.
+    """
+    rollout = context.status.rollout
+    failure = rollout.failure if rollout is not None else None
+    if failure is None or failure.revision != context.revision or (rollout is not None and rollout.rollback):
+        return None
+    return failure if failure.resumed_at == context.spec.rollout.resumed_at and failure.storage_class is None else None
+
+
+def _as_failure(
+    context: ReadOnlyContext, found: tuple[str | None, str] | None, *, unscheduled: bool | None = None
+) -> RolloutFailure | None:
     if found is None:
         return None
     node, why = found
-    return RolloutFailure(node=node, message=why, revision=context.revision, resumed_at=context.spec.rollout.resumed_at)
+    return RolloutFailure(
+        node=node,
+        message=why,
+        revision=context.revision,
+        resumed_at=context.spec.rollout.resumed_at,
+        unscheduled=unscheduled,
+    )
 
 
 def awaits_permission(failures: JoinFailures | None, spec: CCFNetworkSpec) -> bool:
@@ -68,8 +91,8 @@ def describe_failure_to_join(failures: JoinFailures | None, spec: CCFNetworkSpec
     return f"{failures.count} new nodes in a row failed to join. {failures.message}"
 
 
-def _failures_to_join(context: ReadOnlyContext, since: datetime) -> tuple[str | None, str] | None:
-    """Return the last failed node and a message if repeated join failures should stop the rollout, or else None.
+def _failure_to_join(context: ReadOnlyContext, since: datetime) -> RolloutFailure | None:
+    """Return the failure if repeated join failures should stop the rollout, or else None.
 
     At least one failure must have happened after `since`. A new or resumed rollout therefore always tries one more
     joiner, because the cause of earlier failures may have been fixed.
@@ -83,7 +106,7 @@ def _failures_to_join(context: ReadOnlyContext, since: datetime) -> tuple[str | 
     for spec in tried:
         why = describe_failure_to_join(failures, spec)
         if why is not None and not awaits_permission(failures, spec):
-            return failures.node, why
+            return _as_failure(context, (failures.node, why), unscheduled=failures.unscheduled)
     return None
 
 

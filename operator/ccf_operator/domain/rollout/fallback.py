@@ -36,12 +36,14 @@ from ccf_operator.domain.image_versions import refused_return
 from ccf_operator.domain.nodes.image_refusals import candidate_refusal, joiner_refusal
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.refused_secrets import refused_for_ccf, refused_for_nodes
+from ccf_operator.domain.rollout.failures import failure_of_spec
 from ccf_operator.domain.rollout.fallback_failures import (
     combined_failure,
     describe_failed_candidate,
     image_failure,
     settings_failure,
 )
+from ccf_operator.domain.rollout.spec_trial import is_trial_running
 from ccf_operator.domain.rollout.tried_revisions import (
     has_spec_image_joined,
     has_untried_sidecar,
@@ -281,15 +283,8 @@ def _objection(context: ReadOnlyContext) -> _Objection:
 
 
 def _rollout_failure(context: ReadOnlyContext) -> RolloutFailure | None:
-    """Return the failure of the rollout to the spec's revision, unless an administrator has resumed the rollout.
-
-    A rollback, or a rollout that a storage class stopped, is no evidence against the revision.
-    """
-    rollout = context.status.rollout
-    failure = rollout.failure if rollout is not None else None
-    if failure is None or failure.revision != context.revision or (rollout is not None and rollout.rollback):
-        return None
-    return failure if failure.resumed_at == context.spec.rollout.resumed_at and failure.storage_class is None else None
+    """Return the failure that keeps new nodes from using the spec's revision."""
+    return None if is_trial_running(context.status) else failure_of_spec(context)
 
 
 def _refusal(context: ReadOnlyContext) -> Refused | None:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from ccf_operator.api.attempt_status import CandidateResult
+from ccf_operator.api.attempt_status import Attempt, CandidateResult
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.rollout_status import FallbackFailure, Revision
@@ -113,15 +113,12 @@ def _has_winner_crashed(status: NetworkStatus, of: Revision) -> bool:
 def describe_failed_candidate(status: NetworkStatus, of: Revision) -> str | None:
     """Describe a candidate with this revision that failed to recover its ledger, or return None.
 
-    A failure counts only after all candidates have a result, and only if the recovery cannot continue without the
-    failed one. That is the case if no candidate has recovered, or if the recovery requires approval.
+    A failure counts only if the recovery cannot continue without the failed candidate.
     """
     attempt = status.attempt
-    if attempt is None or attempt.winner is not None or not all(one.result for one in attempt.candidates):
+    if attempt is None or not lacks_candidates(attempt):
         return None
-    recovers = any(one.result in RECOVERED_RESULTS for one in attempt.candidates)
-    if recovers and attempt.reason is not Reason.APPROVAL_REQUIRED:
-        return None
+    recovers = _has_recovered_candidate(attempt)
     made = _nodes_with_revision(status.nodes, of)
     for one in attempt.candidates:
         record = made.get(one.node) if one.node is not None else None
@@ -131,6 +128,17 @@ def describe_failed_candidate(status: NetworkStatus, of: Revision) -> str | None
         if failure is not None or one.result is CandidateResult.TIMED_OUT or not recovers:
             return f"Node {record.name} failed to recover its ledger. {failure or ''}".rstrip()
     return None
+
+
+def lacks_candidates(attempt: Attempt) -> bool:
+    """Return whether all candidates have a result, but none has recovered or the recovery requires approval."""
+    if attempt.winner is not None or not all(one.result for one in attempt.candidates):
+        return False
+    return not _has_recovered_candidate(attempt) or attempt.reason is Reason.APPROVAL_REQUIRED
+
+
+def _has_recovered_candidate(attempt: Attempt) -> bool:
+    return any(one.result in RECOVERED_RESULTS for one in attempt.candidates)
 
 
 def _nodes_with_revision(nodes: list[NodeRecord], of: Revision) -> dict[str, NodeRecord]:

@@ -23,6 +23,7 @@ from ccf_operator.domain.placement.topology import domain_of
 from ccf_operator.domain.protection.write_check import updated_write_check
 from ccf_operator.domain.rollout.fallback import fallback_events, find_fallback
 from ccf_operator.domain.steps import corrections, node_records
+from ccf_operator.domain.steps.spec_trial import update_spec_trial
 from ccf_operator.domain.steps.volume_settings import update_volume_settings
 from ccf_operator.domain.volumes.disk_space import updated_room
 from ccf_operator.domain.volumes.dropped import updated_kept_generations
@@ -134,6 +135,7 @@ def update_image_records(draft: Draft) -> None:
         status.host_data = draft.spec.host_data
     if status.is_standby and status.service.public_key is None:
         status.service.versions = archived_versions(draft)
+    update_spec_trial(draft)
     status.fallback = find_fallback(draft)
     draft.add(*fallback_events(status, before=fallback_before))
 

@@ -1,0 +1,120 @@
+"""A recovery tries a spec whose rollout stopped only for lack of a host, once the previous revision fails (rule 23)."""
+
+from __future__ import annotations
+
+import copy
+from functools import cache
+
+from ccf_operator.api.attempt_status import SpecTrial
+from ccf_operator.api.rollout_status import RolloutPhase
+from ccf_operator.domain.rollout.spec_trial import SCHEDULED_WITHIN
+from histories.cloud.cloud_events import outlast_start_deadlines, restart_with_memory
+from model.governed import opened
+from model.kubernetes_model import HOST_MEMORY
+from model.steps.running_service import run_for
+from model.steps.scenarios import has_winner, kill
+
+LARGE, MEDIUM, SMALL, TINY = (HOST_MEMORY // divisor for divisor in (2, 4, 8, 16))
+TRY = SCHEDULED_WITHIN.total_seconds() + 45
+"""The time for one revision to fail, in seconds."""
+
+
+@cache
+def _stopped():
+    history = opened()
+    history.request_memory(str(LARGE))
+    history.run_to_completion()
+    for machine in history.cluster.machines.values():
+        machine.tainted = machine.name not in used_hosts(history)
+    history.request_memory(str(SMALL))
+    outlast_start_deadlines(history, 4)
+    assert history.status.rollout.phase is RolloutPhase.STOPPED
+    history.statuses.clear()
+    return history
+
+
+def stopped_without_a_spare_host():
+    """Return a network whose nodes request LARGE, and whose rollout to SMALL has stopped."""
+    return copy.deepcopy(_stopped())
+
+
+def used_hosts(history):
+    return sorted({pod.machine for pod in history.processes()})
+
+
+def trials(history):
+    return {status.attempt.spec_trial for status in history.statuses if status.attempt is not None} - {None}
+
+
+def requested(history):
+    return {pod.memory for pod in history.processes()}
+
+
+def test_network_recovers_on_smaller_hosts_and_completes_its_rollout():
+    history = stopped_without_a_spare_host()
+    restart_with_memory(history, used_hosts(history), MEDIUM)
+    run_for(history, TRY, pause=25)
+    assert has_winner(history), history.status.message
+
+    history.settle()
+    history.accept()
+    history.submit_shares()
+    run_for(history, 60, pause=10)
+    assert (history.status.ready_nodes, history.status.rollout.phase) == ("3/3", RolloutPhase.COMPLETE)
+    assert requested(history) == {SMALL}
+    history.check_nothing_is_lost()
+
+
+def test_recovery_keeps_the_previous_revision_if_it_works():
+    history = stopped_without_a_spare_host()
+    kill(history)
+    run_for(history, TRY, pause=25)
+    assert (has_winner(history), trials(history), requested(history)) == (True, set(), {LARGE})
+
+
+def test_hosts_that_are_off_are_no_reason_to_try_the_spec():
+    history = stopped_without_a_spare_host()
+    hosts = used_hosts(history)
+    kill(history)
+    history.reconcile()
+    for host in hosts:
+        history.cluster.power_off(host)
+    run_for(history, 2 * TRY, pause=25)
+    for host in hosts:
+        history.cluster.power_on(host)
+    run_for(history, 60, pause=10)
+    assert (history.status.attempt is not None, trials(history)) == (True, set())
+
+
+def test_recovery_tries_the_spec_if_candidates_run_out_of_memory():
+    history = stopped_without_a_spare_host()
+    history.cluster.oom_container = "ccf"
+    kill(history)
+    run_for(history, 2 * TRY, pause=25)
+    assert SpecTrial.RUNNING in trials(history)
+
+
+def test_recovery_returns_to_the_previous_revision_if_the_spec_does_not_fit_either():
+    history = stopped_without_a_spare_host()
+    hosts = used_hosts(history)
+    restart_with_memory(history, hosts, TINY)
+    run_for(history, 3 * TRY, pause=25)
+    assert history.status.attempt.spec_trial is SpecTrial.FAILED
+
+    for host in hosts:
+        history.cluster.machines[host].memory = HOST_MEMORY
+    run_for(history, 60, pause=10)
+    assert (has_winner(history), requested(history)) == (True, {LARGE})
+    assert history.status.rollout.failure is not None
+
+
+def test_status_offers_to_resume_a_rollout_whose_failure_has_another_or_an_unknown_cause():
+    history = stopped_without_a_spare_host()
+    history.status.rollout.failure.unscheduled = None  # Release 0.7.0 did not record it.
+    restart_with_memory(history, used_hosts(history), MEDIUM)
+    run_for(history, 2 * TRY, pause=25)
+    assert (has_winner(history), trials(history)) == (False, set())
+
+    history.resume_rollout_as_advised()
+    run_for(history, 60, pause=10)
+    assert has_winner(history), history.status.message

@@ -299,6 +299,21 @@ async def test_the_self_test_reports_nodes_that_fail_the_policy(sandbox, monkeyp
     assert {"/node/quotes", "/node/network/nodes"}.isdisjoint(paths)
 
 
+async def test_the_self_test_follows_changes_of_the_trusted_nodes(sandbox):
+    node, _, running = await witnessing(sandbox, mode="Observe")
+    joiner = await sandbox.join("joiner", node)
+    await poll_until(running, lambda status: status["selfTestedAt"])
+    tested_at = running.report.self_tested_at
+    await write(sandbox, node, 1)
+    await running.poll()
+    assert running.report.self_tested_at == tested_at
+
+    await sandbox.trust(node, joiner)
+    await write(sandbox, node, 1)
+    await running.poll()
+    assert running.report.self_tested_at > tested_at
+
+
 @pytest.mark.parametrize("sandbox", [2], indirect=True)
 async def test_the_self_test_follows_changes_of_the_threshold(sandbox):
     node, _, running = await witnessing(sandbox, mode="Observe")

@@ -21,7 +21,7 @@ from ccf_operator.agent.observing import observe
 from ccf_operator.agent.refusal_advice import advise_on_refusal
 from ccf_operator.agent.repetitions import Repetitions
 from ccf_operator.agent.report import Problem, Report
-from ccf_operator.agent.self_test import self_test, unresponsive_urls
+from ccf_operator.agent.self_test import TrustedNodes, self_test, unresponsive_urls, updated_nodes
 from ccf_operator.agent.settings import Settings
 from ccf_operator.agent.sites import Sites
 from ccf_operator.agent.state_directory import StateDirectory
@@ -62,6 +62,7 @@ class Agent:
         self._failed_node: str | None = None
         """The node that last failed a read or a message. Polls prefer other nodes."""
         self._last_situation: tuple[str, str] | None = None
+        self._nodes = TrustedNodes()
         self._tested: object = None
         self._test_due = 0.0
         self._service_tested_at = 0.0
@@ -221,7 +222,8 @@ class Agent:
     async def _test_if_due(self, connection: Connection) -> None:
         witnessed = self._state.witnessed
         assert witnessed.governance is not None
-        subject = (witnessed.identity.key, witnessed.governance)
+        self._nodes = await updated_nodes(connection, self._nodes, witnessed.tx_id)
+        subject = (witnessed.identity.key, witnessed.governance, self._nodes.ids)
         if subject == self._tested and time.monotonic() < self._test_due:
             return
         self._tested, self._test_due = subject, time.monotonic() + SELF_TEST_RETRY

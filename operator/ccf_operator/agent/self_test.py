@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
 from datetime import UTC, datetime
 
 from ccf_operator.agent.report import Problem
@@ -15,6 +16,25 @@ from ccf_operator.member.findings import Finding, Result
 from ccf_operator.member.governance_checks import why_not_active
 from ccf_operator.member.keys import Keys
 from ccf_operator.member.records import Governance, Identity
+from ccf_operator.model.txid import TxID
+
+
+@dataclass(frozen=True)
+class TrustedNodes:
+    """The IDs of the service's nodes after the commit `at`. Both are None if the nodes could not be read."""
+
+    at: TxID | None = None
+    ids: frozenset[str] | None = None
+
+
+async def updated_nodes(connection: Connection, known: TrustedNodes, commit: TxID | None) -> TrustedNodes:
+    """Return the service's nodes. They are read only after a new commit, because no node is trusted without one."""
+    if known.ids is not None and known.at == commit:
+        return known
+    try:
+        return TrustedNodes(commit, await reading.read_trusted_ids(connection))
+    except AccessError:
+        return TrustedNodes()
 
 
 async def self_test(

@@ -20,6 +20,7 @@ from ccf_operator.ccf import dialing
 from ccf_operator.ccf.governance.gov_api import AnswerRejected, GovernanceClient, GovernanceError, NotCommitted
 from ccf_operator.ccf.governance.reader import read_proposal, read_service_info
 from ccf_operator.ccf.governance.state import ProposalRow, ProposalState
+from ccf_operator.ccf.node_responses import NodeRow
 from ccf_operator.ccf.pinned_tls import open_proven
 from ccf_operator.ccf.response_parsing import Unreadable, parse_network, parse_nodes
 from ccf_operator.ccf.states import NodeStatus, ServiceState, TransactionStatus
@@ -33,7 +34,16 @@ from ccf_operator.member.records import Governance, Identity, ServiceView, Summa
 from ccf_operator.model.identity import BadCertificate, endorsed_by
 from ccf_operator.model.txid import TxID
 
-__all__ = ["Incomplete", "RolledBack", "is_answering", "read_nodes", "read_summary", "read_view", "witness"]
+__all__ = [
+    "Incomplete",
+    "RolledBack",
+    "is_answering",
+    "read_nodes",
+    "read_summary",
+    "read_trusted_ids",
+    "read_view",
+    "witness",
+]
 
 READ_TIMEOUT = 60.0
 """The limit for all requests of one `read_view` or `witness`, in seconds."""
@@ -128,14 +138,23 @@ async def read_nodes(connection: Connection) -> dict[str, Evidence | None]:
     return nodes
 
 
+async def read_trusted_ids(connection: Connection) -> frozenset[str]:
+    """Return the IDs of the nodes that may hold the ledger secrets. This is much cheaper than `read_nodes`."""
+    async with _errors(connection):
+        return frozenset(_trusted_ids(parse_nodes(await connection.client.get("/node/network/nodes"))))
+
+
+def _trusted_ids(rows: Iterable[NodeRow]) -> list[str]:
+    # A node with an unknown status could hold the ledger secrets too.
+    return [row.node_id for row in rows if row.status not in (NodeStatus.PENDING, NodeStatus.RETIRED)]
+
+
 async def _read_nodes(client: GovernanceClient, connected: str) -> tuple[dict[str, Evidence | None], frozenset[str]]:
     """Return the evidence of each node that may hold the ledger secrets, and the IDs of the retired nodes."""
     rows = parse_nodes(await client.get("/node/network/nodes"))
     quotes = parse_quotes(await client.get("/node/quotes"))
-    # A node with an unknown status could hold the ledger secrets too.
-    listed = [row.node_id for row in rows if row.status not in (NodeStatus.PENDING, NodeStatus.RETIRED)]
     retired = frozenset(row.node_id for row in rows if row.status == NodeStatus.RETIRED)
-    return {node: quotes.get(node) for node in (connected, *listed, *quotes)}, retired
+    return {node: quotes.get(node) for node in (connected, *_trusted_ids(rows), *quotes)}, retired
 
 
 async def _read_encrypted_share(client: GovernanceClient, member_id: str) -> bytes | None:

@@ -87,35 +87,70 @@ def test_expired_decision_writes_nothing(seconds, has_quorum, cause):
 def test_written_claim_does_not_expire():
     east = East()
     try_claim = east.decide_failover()
-    east.wait(20)
+    east.wait(50)
     assert try_claim().result is Result.DONE
     east.wait(7200)
     assert try_claim().result is Result.DONE
 
 
-@pytest.mark.parametrize("skew", [-5, 0, 25, 600])
-@pytest.mark.parametrize(("has_quorum", "expected"), [(True, Result.EXPIRED), (False, Result.DONE)])
-def test_watch_expires_a_decision_only_for_a_new_confirmation(skew, has_quorum, expected):
+PERMITTED_SKEWS = range(-30, 31)
+
+
+def watch(east, try_claim, each_second=lambda second: None):
+    """Repeat a claim every second, and return its result and how many seconds it has waited."""
+    for second in range(120):
+        if (result := try_claim().result) is not Result.WORKING:
+            return result, second
+        east.wait(1)
+        each_second(second + 1)
+    raise AssertionError("the watch does not end")
+
+
+def failover_while_serving(skew, age, name):
+    """The decision comes `age` seconds after a heartbeat. The archiver steps every second."""
+    east = East(skew=skew, name=name)
+    east.wait(age)
+    return watch(east, east.decide_failover(), lambda _: east.beat(after=0))[0]
+
+
+@pytest.mark.parametrize("name", ["east", None])
+@pytest.mark.parametrize("age", [0, 9])
+def test_decision_expires_while_the_site_serves_for_every_permitted_clock_difference(age, name):
+    results = {skew: failover_while_serving(skew, age, name) for skew in PERMITTED_SKEWS}
+    assert [skew for skew, result in results.items() if result is not Result.EXPIRED] == []
+
+
+def test_decision_expires_while_a_site_serves_whose_clock_is_far_ahead():
+    assert failover_while_serving(600, 0, "east") is Result.EXPIRED
+
+
+def failover_with_late_heartbeat(skew, delay):
     east = East(skew=skew)
-    try_claim = east.decide_failover()
-    assert try_claim().result is Result.WORKING
-    east.has_quorum = has_quorum
-    ship(east.log)
-    east.beat(after=20)
-    assert try_claim().result is expected
-
-
-def test_late_upload_of_a_heartbeat_expires_nothing():
-    east = East()
     east.beat()
     path, _ = east.bucket.uploaded[-1]
     east.bucket.delayed.append((path, east.bucket.objects.pop(path), False))
-    east.wait(1)
-    try_claim = east.decide_failover()
-    assert try_claim().result is Result.WORKING
-    east.bucket.deliver()
-    east.wait(20)
-    assert try_claim().result is Result.DONE
+    return watch(east, east.decide_failover(), lambda second: second == delay and east.bucket.deliver())[0]
+
+
+@pytest.mark.parametrize("delay", [1, 9, 19])
+def test_late_upload_of_a_heartbeat_expires_nothing_for_any_permitted_clock_difference(delay):
+    results = {skew: failover_with_late_heartbeat(skew, delay) for skew in PERMITTED_SKEWS}
+    assert [skew for skew, result in results.items() if result is not Result.DONE] == []
+
+
+@pytest.mark.parametrize(("silence", "waited"), [(0, 20), (30, 20), (40, 10), (50, 0)])
+def test_silence_shortens_the_watch_only_beyond_the_permitted_clock_difference(silence, waited):
+    east = East()
+    east.wait(silence)
+    assert watch(east, east.decide_failover()) == (Result.DONE, waited)
+
+
+@pytest.mark.parametrize("skew", [-30, 0, 30, 600])
+def test_heartbeats_and_records_without_a_quorum_expire_nothing(skew):
+    east = East(skew=skew)
+    east.has_quorum = False
+    ship(east.log)
+    assert watch(east, east.decide_failover(), lambda _: east.beat(after=0))[0] is Result.DONE
 
 
 @pytest.mark.parametrize(("old", "new"), [(b"{", b"\xff"), (b'"version":1', b'"version":2'), (b"of-east", b"of-north")])

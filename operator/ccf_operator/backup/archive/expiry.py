@@ -2,6 +2,10 @@
 
 The decision states that the archive's owner is fenced. The owner's heartbeat shows when its service last had a quorum,
 which this module calls a confirmation. A confirmation after the decision proves that the owner is not fenced.
+
+The owner's clock can differ by `CLOCK_SKEW`, so the time in a confirmation often cannot show whether it came after the
+decision. One that appears during the watch may be a late upload. A second one needs no clock to prove that the owner
+still serves.
 """
 
 from __future__ import annotations
@@ -64,15 +68,22 @@ def _watch_owner(log: LogWriter, head: Head, fenced_at: datetime, served_at: dat
             with suppress(StoreFailed):  # Storage that rejects the challenge must not prevent the failover.
                 log.signals.write(Challenge(written_at=now))
 
-    if _served_after_decision(served_at, fenced_at, now) or _served_during_watch(served_at, watch):
+    is_new = served_at > watch.first_seen
+    if _served_after_decision(served_at, fenced_at, now) or (is_new and watch.is_second):
         problem = (
             f"Site {head.ownership.active_site} is not fenced. Its service had a quorum at "
             f"{served_at:%Y-%m-%dT%H:%M:%SZ}, after the Failover decision."
         )
         return rules.describe(head, Result.EXPIRED, problem)
 
-    # A challenged owner gets a whole watch to answer. For any other, the silence before the watch also counts.
-    quiet_since = watch.began_at if needs_challenge else min(served_at, watch.began_at)
+    if is_new:
+        watch = Watch(began_at=now, first_seen=served_at, is_second=True)
+        log.watch = watch
+
+    # An owner that was challenged, or has just shown a sign of life, gets a whole watch. For any other, the silence
+    # before the watch also counts, as far as a slow clock cannot explain it.
+    needs_whole_watch = needs_challenge or watch.is_second
+    quiet_since = watch.began_at if needs_whole_watch else min(served_at + CLOCK_SKEW, watch.began_at)
     if now - quiet_since < WATCH:
         return rules.describe(head, Result.WORKING)
     return None
@@ -90,13 +101,6 @@ def _served_after_decision(served_at: datetime, fenced_at: datetime, now: dateti
     if served_at > now:
         return False  # A time in the future shows only a wrong clock.
     return served_at > fenced_at + CLOCK_SKEW
-
-
-def _served_during_watch(served_at: datetime, watch: Watch) -> bool:
-    """Return whether the owner has confirmed a quorum since the watch began."""
-    is_new = served_at > watch.first_seen
-    is_late_upload = served_at <= watch.began_at
-    return is_new and not is_late_upload
 
 
 def _last_confirmation(log: LogWriter) -> datetime | None:

@@ -36,6 +36,8 @@ class Watch:
     """When the watch began, by the clock of the claiming site."""
     first_seen: datetime
     """The owner's last confirmation of a quorum when the watch began, by the owner's clock."""
+    is_second: bool = False
+    """Whether an earlier watch saw a new confirmation, which may have been a late upload."""
 
 
 @dataclass

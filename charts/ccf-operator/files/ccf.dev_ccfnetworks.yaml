@@ -5267,6 +5267,20 @@ spec:
                     description: Internal.
                     type: string
                     format: date-time
+                  hasNewerVolume:
+                    description: Internal.
+                    type: boolean
+                  withoutRoomSince:
+                    description: Internal.
+                    type: string
+                    format: date-time
+                  specTrial:
+                    description: Internal.
+                    type: string
+                    enum:
+                    - Running
+                    - Failed
+                    - Other
                   isLossCertain:
                     description: Internal.
                     type: boolean
@@ -5635,6 +5649,9 @@ spec:
                     type: integer
                   noSnapshot:
                     type: boolean
+                  unscheduled:
+                    description: Internal.
+                    type: boolean
                   specDigest:
                     description: Internal.
                     type: string
@@ -5740,6 +5757,9 @@ spec:
                       storageClass:
                         description: Internal.
                         type: string
+                      unscheduled:
+                        description: Internal.
+                        type: boolean
                     required:
                     - message
                     - revision
@@ -6515,6 +6535,8 @@ spec:
                           - NotRecorded
                           - Other
                         requiresLateWrite:
+                          type: boolean
+                        handedOver:
                           type: boolean
                       required:
                       - verdict

@@ -97,7 +97,9 @@ class Promotion(StatusModel):
     claimed_at: Moment | None = Field(default=None, description="Time when a standby's claim succeeded.")
     problem: Internal[str | None] = Field(default=None, description="Why the last try of that claim failed.")
     failure: Internal[str | None] = Field(default=None, description="Storage failure behind `problem`, if any.")
-    lossless: bool = Field(default=False, description="Whether a handover proves that nothing is lost.")
+    lossless: bool = Field(
+        default=False, description="Whether the previous site handed its ledger over, and found nothing missing."
+    )
     is_unprotected: Internal[bool | None] = Field(default=None, description="Whether the claim can be overwritten.")
 
 

@@ -144,3 +144,16 @@ def test_newer_volume_makes_recovery_require_approval_and_is_not_reused_by_joine
         one.name for one in world.status.nodes if one.volume == volume and one.command == "Join" and one.attempt
     ] == []
     assert volume not in [one.name for one in unused_volumes(Draft.of(world.observe()))]
+
+
+@pytest.mark.parametrize("action", [Action.APPROVE, Action.EXCLUDE])
+def test_recovery_without_a_newer_volume_does_not_rule_out_a_loss(action) -> None:
+    world = World().running()
+    volume = max(world.claims)
+    world.kill(*world.living())
+    make_annotation_newer(world, volume)
+    world.settle()
+    world.decide(action, world.attempt.token, **({"volume": volume} if action is Action.EXCLUDE else {}))
+    world.settle()
+    assert world.phase() is Phase.AWAITING_MEMBERS
+    assert "Some committed transactions may have been lost" in world.status.message

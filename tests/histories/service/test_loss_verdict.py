@@ -165,3 +165,24 @@ def test_power_cut_with_synchronous_writes_reports_no_loss() -> None:
         history.cluster.power_off(machine)
     history.heal()
     assert verdict(recovered(history)) == NONE_LOST
+
+
+@pytest.mark.parametrize("trusts_disks", [False, True], ids=["with an approval", "trustMachineDisks"])
+def test_power_cut_that_erases_an_unseen_opening_is_reported_as_a_possible_loss(trusts_disks):
+    history = opened(trusted=trusts_disks)
+    kill(history)
+    reconcile_until(history, lambda: is_awaiting_members(history))
+    history.settle()
+    committed_before = dict(history.committed)
+    open_unobserved(history)
+    committed = set(history.committed.values())
+
+    for host in history.cluster.machines:
+        history.cluster.power_off(host, unsynced=3)
+    # The setting accepts this loss, so only the verdict is checked.
+    history.committed = committed_before
+    history.invariants.give_up([history.status.attempt.winner.public_key])
+    history.run_to_completion(decides=not trusts_disks)
+
+    assert committed - set(history.leader().log)
+    assert verdict(history) == MAY_BE_LOST

@@ -15,13 +15,14 @@ if TYPE_CHECKING:
     from model.history import History
 
 NONE_LOST = "No committed transaction was lost"
+NONE_FOUND = "The previous site found no committed transaction missing"
 MAY_BE_LOST = "Some committed transactions may have been lost"
 SOME_LOST = "Some committed transactions were lost"
 
 
 def shown_verdict(status: NetworkStatus) -> tuple[str | None, str | None]:
     """Return the verdict in the status message, and the key of the service that it is about."""
-    verdicts = [words for words in (NONE_LOST, MAY_BE_LOST, SOME_LOST) if words in status.message]
+    verdicts = [words for words in (NONE_LOST, NONE_FOUND, MAY_BE_LOST, SOME_LOST) if words in status.message]
     if len(verdicts) > 1:
         raise Violation(f"the status gives several verdicts: {status.message}")
     winner = status.attempt.winner if status.attempt is not None else None
@@ -70,7 +71,7 @@ class LossVerdicts:
         self._checked.add((verdict, service, is_open))
         logs = (process.log for process in history.ccf.processes.values() if service_of(process.log) == service)
         kept = set().union(*logs)
-        if verdict == NONE_LOST and (lost := self._unreported - kept):
+        if verdict in (NONE_LOST, NONE_FOUND) and (lost := self._unreported - kept):
             raise Violation(f"the status says that nothing was lost, but {min(it.what for it in lost)} was")
         if verdict == SOME_LOST and self.knows_every_commit and self._ever_committed <= kept:
             raise Violation("the status says that transactions were lost, but none was")

@@ -101,7 +101,7 @@ def archive_note(volumes: Sequence[str]) -> RenderableType:
 
 def verdict_line(loss: DataLoss) -> RenderableType:
     """Render whether a recovery lost committed transactions, and why that is not ruled out."""
-    text = join_sentences(describe_verdict(loss.verdict), describe_cause(loss))
+    text = join_sentences(describe_verdict(loss), describe_cause(loss))
     return marked("✓", text, "good") if loss.verdict is LossVerdict.RULED_OUT else marked("✗", text, "bad")
 
 

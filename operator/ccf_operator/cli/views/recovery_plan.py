@@ -439,7 +439,7 @@ def render(network: Network, current_plan: RecoveryPlan, now: datetime) -> Rende
 def _without_findings(status: NetworkStatus, attempt: Attempt, *, is_trusted: bool) -> RenderableType:
     """Render what can still be lost if the attempt's ledgers show no possible loss."""
     loss = judge_data_loss(status, attempt, trusts_disks=is_trusted)
-    if loss.cause in (LossCause.EARLIER_ATTEMPT, LossCause.ARCHIVE_NOT_READ):
+    if loss.handed_over or loss.cause in (LossCause.NOT_PROVEN, LossCause.EARLIER_ATTEMPT, LossCause.ARCHIVE_NOT_READ):
         return verdict_line(loss)
     relies_on_trust = is_trusted and attempt.lossless_since is None
     unless = ", unless a disk lost writes (trustMachineDisks)" if relies_on_trust else ""

@@ -14,6 +14,7 @@ from ccf_operator.api.node_status import StopReason
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.domain.archive.claim import archive_claim_hold
+from ccf_operator.domain.cluster.newer_formats import newer_formats
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.membership.trust_objections import is_target_gone
 from ccf_operator.domain.pending_events import Event
@@ -144,6 +145,7 @@ def _skip_candidates(draft: Draft, loss: QuorumLoss) -> None:
     attempt = draft.attempt
     is_lossless = loss.proven and waiting.is_loss_ruled_out(draft)
     attempt.lossless_since = (attempt.lossless_since or draft.now) if is_lossless else None
+    attempt.has_newer_volume = bool(newer_formats(draft)) or None
     for candidate, why in waiting.stranded_candidates(draft):
         record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, why))
     if waiting.other_candidates_suffice(draft):
@@ -196,7 +198,7 @@ def choose_winner(draft: Draft, loss: QuorumLoss) -> None:
         case RecoverInstead(opened, why):
             opened.opening = Opening.POSSIBLE
             attempt_lifecycle.supersede_attempt(draft, why)
-        case ForgetPriorNetwork(why) if assessment.loss_possible:
+        case ForgetPriorNetwork(why) if not waiting.is_loss_ruled_out(draft):  # A disk may have lost the opening.
             attempt_lifecycle.discard_prior_network(draft)
             attempt_lifecycle.supersede_attempt(draft, why, discards_service=True)
         case ForgetPriorNetwork(why):

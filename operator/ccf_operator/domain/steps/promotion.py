@@ -63,7 +63,7 @@ def read_promotion_claim(draft: Draft) -> None:
 
 
 def _promoted_event(draft: Draft, promotion: Promotion, report: ArchiveReport, *, is_lossless: bool) -> Event:
-    loss = ["No transaction is lost."] if is_lossless else possible_loss(draft)
+    loss = ["The previous site found no committed transaction missing."] if is_lossless else possible_loss(draft)
     subject = f"Site {draft.site.site}" if draft.site.site else "This network"
     source = f" from {describe_owner(promotion.from_site)}" if promotion.from_site else ""
     message = f"{subject} has taken over{source} at transaction {report.tx_id}."

@@ -60,9 +60,11 @@ ONLY_AFTER_LATE_WRITE = "Transactions are missing only if an old host kept writi
 """The sentence for a recovery whose only doubt is a tainted or deleted Node."""
 
 
-def describe_verdict(verdict: LossVerdict, recovery: str = "this recovery") -> str:
+def describe_verdict(loss: DataLoss, recovery: str = "this recovery") -> str:
     """Return a clause, without a final period, that says whether `recovery` lost committed transactions."""
-    match verdict:
+    match loss.verdict:
+        case LossVerdict.RULED_OUT if loss.handed_over:
+            return f"The previous site found no committed transaction missing before {recovery}"
         case LossVerdict.RULED_OUT:
             return f"No committed transaction was lost in {recovery}"
         case LossVerdict.CERTAIN:

@@ -22,6 +22,7 @@ HISTORY = 10
 REPORTED_FOR = timedelta(days=7)
 """How long the status of a running service reports a recovery that needed no approval of a loss."""
 
+_APPROVED = DataLoss(verdict=LossVerdict.POSSIBLE, cause=LossCause.NOT_PROVEN)
 _NOT_RECORDED = DataLoss(verdict=LossVerdict.POSSIBLE, cause=LossCause.NOT_RECORDED)
 
 
@@ -35,8 +36,9 @@ def judge_data_loss(status: NetworkStatus, attempt: Attempt, *, trusts_disks: bo
         return DataLoss(verdict=LossVerdict.CERTAIN, cause=LossCause.EARLIER_ATTEMPT)
     earlier = _doubt_from_failed_attempts(failed, inherited)
     if (cause := next(_gaps_in_proof(status, attempt, trusts_disks), earlier)) is None:
-        return DataLoss(verdict=LossVerdict.RULED_OUT)
-    is_only_doubt = cause is LossCause.NOT_PROVEN and earlier is None and loss_requires_late_write(status, attempt)
+        return DataLoss(verdict=LossVerdict.RULED_OUT, handed_over=_is_handed_over(status) or None)
+    has_other_doubt = cause is not LossCause.NOT_PROVEN or earlier is not None or attempt.has_newer_volume
+    is_only_doubt = not has_other_doubt and loss_requires_late_write(status, attempt)
     return DataLoss(verdict=LossVerdict.POSSIBLE, cause=cause, requires_late_write=is_only_doubt or None)
 
 
@@ -64,15 +66,19 @@ def _has_seen_later_commit(status: NetworkStatus, attempt: Attempt) -> bool:
 
 def _gaps_in_proof(status: NetworkStatus, attempt: Attempt, trusts_disks: bool) -> Iterator[LossCause]:
     """Yield the reasons why the attempt's own evidence does not rule out a loss."""
-    if attempt.approved_loss or attempt.possible_loss:
+    if attempt.approved_loss or attempt.possible_loss or attempt.has_newer_volume:
         yield LossCause.NOT_PROVEN
     if unread_archive(attempt) is not None:
         yield LossCause.ARCHIVE_NOT_READ
     if attempt.lossless_since is None:  # Only a proof that does not trust the disks sets it.
         yield LossCause.DISKS_TRUSTED if trusts_disks else LossCause.NOT_RECORDED
     # A handover does not record whether the other site's proof trusted its disks. Both sites normally have one spec.
-    if trusts_disks and status.promotion is not None and status.promotion.lossless:
+    if trusts_disks and _is_handed_over(status):
         yield LossCause.DISKS_TRUSTED
+
+
+def _is_handed_over(status: NetworkStatus) -> bool:
+    return status.promotion is not None and status.promotion.lossless
 
 
 def _is_continued(past: AttemptSummary, attempt: Attempt) -> bool:
@@ -93,7 +99,7 @@ def recorded_data_loss(past: AttemptSummary) -> DataLoss:
     if past.data_loss is not None:
         return past.data_loss
     is_approved = past.approval is not None and bool(past.approval.possible_loss)
-    return DataLoss(verdict=LossVerdict.POSSIBLE, cause=LossCause.NOT_PROVEN) if is_approved else _NOT_RECORDED
+    return _APPROVED if is_approved else _NOT_RECORDED
 
 
 def last_recovery(status: NetworkStatus) -> AttemptSummary | None:
@@ -108,14 +114,14 @@ def last_recovery(status: NetworkStatus) -> AttemptSummary | None:
     return None
 
 
-def verdict_to_report(status: NetworkStatus, now: datetime) -> LossVerdict | None:
+def verdict_to_report(status: NetworkStatus, now: datetime) -> DataLoss | None:
     """Return the verdict that the status of a running service shows, if any.
 
     An approved or certain loss stays until the next recovery, because clients can hold TxIDs that the service reuses.
     """
     is_approved = status.service.approved_loss is not None
     if (past := last_recovery(status)) is None:
-        return LossVerdict.POSSIBLE if is_approved else None
-    verdict = recorded_data_loss(past).verdict
-    is_lasting = is_approved or verdict is LossVerdict.CERTAIN
-    return verdict if is_lasting or now - past.ended_at < REPORTED_FOR else None
+        return _APPROVED if is_approved else None
+    loss = recorded_data_loss(past)
+    is_lasting = is_approved or loss.verdict is LossVerdict.CERTAIN
+    return loss if is_lasting or now - past.ended_at < REPORTED_FOR else None

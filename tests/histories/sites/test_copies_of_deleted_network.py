@@ -3,6 +3,8 @@
 import pytest
 
 from ccf_operator.api.decision import Action, DecisionState
+from ccf_operator.contract.volume_annotation import read_annotation, write_annotation
+from ccf_operator.model.labels import VOLUME_ANNOTATION
 from histories.service.events import event_sequence
 from histories.sites.site_excuses import COPY_WARNING
 from histories.sites.site_search import Script, play
@@ -26,6 +28,32 @@ def test_approval_of_a_copy_without_an_archive_warns_of_a_fork():
     new.archive = None
     assert decide(new, "VolumesFound").status.reason == "ApprovalRequired"
     assert COPY_WARNING in " ".join(new.status.attempt.possible_loss)
+
+
+def recreated_after_release_0_5_0(name):
+    """Return a network whose orphaned PVCs have the annotations of a release that wrote no claimUid."""
+    site, _, ledger = recreated(name)
+    for claim in site.cluster.claims.values():
+        annotation = read_annotation(claim.annotations[VOLUME_ANNOTATION])
+        claim.annotations[VOLUME_ANNOTATION] = write_annotation(annotation.model_copy(update={"claim_uid": None}))
+    return site, ledger
+
+
+def test_copy_and_original_both_need_an_approval_if_their_annotations_name_no_pvc():
+    old, _ = recreated_after_release_0_5_0(None)
+    new = new_cluster(old, back_up(old))
+    for site in (old, new):
+        site.archive = None
+        assert decide(site, "VolumesFound").status.reason == "ApprovalRequired"
+        assert COPY_WARNING in " ".join(site.status.attempt.possible_loss)
+
+
+@with_and_without_site
+def test_original_whose_annotations_name_no_pvc_takes_its_archive_over_with_a_failover(name):
+    site, ledger = recreated_after_release_0_5_0(name)
+    assert asks_for_failover(decide(site, "VolumesFound"))
+    take_over(site).run_to_completion(decides=True)
+    assert commit(site)[: len(ledger)] == ledger
 
 
 @with_and_without_site

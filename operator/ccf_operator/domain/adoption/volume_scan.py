@@ -171,10 +171,11 @@ def is_scanned(claim: ClaimView) -> bool:
 def is_left_by_deletion(claim: ClaimView) -> bool:
     """Return whether a deleted CCFNetwork left this very PVC behind.
 
-    A copy of such a PVC does not count, because another network can still adopt the original (rule 42).
+    A copy of such a PVC does not count, because another network can still adopt the original (rule 42). Any PVC whose
+    annotation names no PVC can be a copy.
     """
     known = annotation_on(claim)
-    return known is not None and bool(known.network_deleted) and not known.is_copied_to(claim.uid)
+    return known is not None and bool(known.network_deleted) and known.claim_uid == claim.uid
 
 
 def lacks_annotated_ledger(observation: Observation, claim: ClaimView) -> bool:

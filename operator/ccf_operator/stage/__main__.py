@@ -133,7 +133,7 @@ def _scrub(arguments: Sequence[str]) -> int:
         "--snapshots-from", action="append", default=[], metavar="HOST:PORT", help="node that may have a newer snapshot"
     )
     options = parser.parse_args(arguments)
-    from ccf_operator.stage.scrub import ScrubOrder, scrub
+    from ccf_operator.stage.scrub import ScrubOrder, UnsafeOrder, scrub
 
     order = ScrubOrder(
         options.generation,
@@ -146,7 +146,7 @@ def _scrub(arguments: Sequence[str]) -> int:
     )
     try:
         report = scrub(options.volume, options.writable, order, _log)
-    except NewerFormat as error:
+    except (NewerFormat, UnsafeOrder) as error:
         return _fail(error, options.termination_log)
     except OSError as error:
         failed = _fail(error, options.termination_log)

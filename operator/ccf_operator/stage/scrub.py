@@ -66,6 +66,10 @@ class ScrubOrder:
     at_least: TxID | None = None
 
 
+class UnsafeOrder(Exception):
+    """The order would delete a part of the ledger that it verifies."""
+
+
 @dataclass(frozen=True)
 class _CheckedLedger:
     """The result of verifying the committed files of a ledger."""
@@ -77,10 +81,15 @@ class _CheckedLedger:
 
 
 def scrub(volume: Path, writable: Path, order: ScrubOrder, say: Say) -> ScrubReport:
-    """Verify the ledger of a running node and delete obsolete files. Raises OSError if the ledger cannot be read."""
+    """Verify the ledger of a running node and delete obsolete files.
+
+    Raises OSError if the ledger cannot be read, and UnsafeOrder before it changes anything.
+    """
     check_volume(volume)  # A newer release may still need files that look obsolete to this one.
-    ledger = _check_ledger(volume, order, say)
     lineage = recorded_lineage(volume, order.generation)
+    if needed := [directory_name(number) for number in order.remove if number in lineage]:
+        raise UnsafeOrder(f"The ledger of the running node needs {', '.join(needed)}, so nothing was removed.")
+    ledger = _check_ledger(volume, order, say)
     with suppress(OSError):  # a failure only makes a recovery slower
         write_verified(writable / VERIFIED, ledger.survey.verified)
 

@@ -189,6 +189,17 @@ def test_last_complete_copy_of_the_ledger_is_not_removed(
     assert (found.removed, old.exists()) == (removed, not removed)
 
 
+@pytest.mark.parametrize("named", [0, 1], ids=["its ancestor", "itself"])
+def test_order_to_remove_a_part_of_the_verified_ledger_is_refused(volume: Path, tmp_path: Path, named: int) -> None:
+    stage(volume, plan(1), silent)
+    log = tmp_path / "termination-log"
+    before = [fingerprints(volume / f"gen-{number}") for number in (0, 1)]
+    flags = [f"--volume={volume}", f"--writable={volume}", f"--termination-log={log}", "--keep-snapshots=1", "--whole"]
+    assert main(["scrub", *flags, "--generation=1", f"--remove={named}"]) == ExitCode.FAILED
+    assert f"needs gen-{named}" in log.read_text()
+    assert [fingerprints(volume / f"gen-{number}") for number in (0, 1)] == before
+
+
 def test_no_generation_is_removed_when_the_current_ledger_is_damaged(tmp_path: Path) -> None:
     for damage, facts in {
         "committed-chunk-bits-flipped": ["ledger_116-167.committed", "2.115"],

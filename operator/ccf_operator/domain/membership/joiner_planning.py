@@ -197,10 +197,16 @@ def _is_being_placed(record: NodeRecord, now: datetime) -> bool:
 
 def may_plan_joiner(context: ReadOnlyContext, spec: CCFNetworkSpec) -> bool:
     """Return whether a joiner may be planned now."""
-    goes_back = spec is not context.spec  # The fallback uses an image that the network has already run.
-    if context.observation.namespace_terminating or not (goes_back or may_start_joiner(context)):
+    if context.observation.namespace_terminating:
+        return False
+    if not (_is_fallback(context, spec) or may_start_joiner(context)):
         return False
     return has_usable_policy(context, spec) and backoff_end(context, spec) is None
+
+
+def _is_fallback(context: ReadOnlyContext, spec: CCFNetworkSpec) -> bool:
+    """Return whether a spec is that of the fallback, whose image was checked when the fallback was chosen."""
+    return context.status.active_fallback is not None and pod_spec_digest(spec) == pod_spec_digest(context.node_spec)
 
 
 def backoff_end(context: ReadOnlyContext, spec: CCFNetworkSpec) -> datetime | None:

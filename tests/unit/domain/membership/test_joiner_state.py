@@ -249,6 +249,12 @@ def test_start_deadline_does_not_apply_to_a_joiner_that_has_run() -> None:
     assert left_waiting(ran, view=pod("j", ccf=ContainerView()), after=10**6).status.nodes[1].stop is None
 
 
+def test_copy_of_the_spec_gets_the_same_image_check_as_the_spec(monkeypatch) -> None:
+    monkeypatch.setattr("ccf_operator.domain.membership.joiner_planning.may_start_joiner", lambda context: False)
+    ctx = context(status(A))
+    assert not may_plan_joiner(ctx, ctx.spec.model_copy())
+
+
 def test_corrected_spec_resets_the_join_backoff_and_the_failure_count() -> None:
     failures = JoinFailures(count=9, last_at=at(0), spec_digest=pod_spec_digest(spec(image="mistyped")))
     of = status(A, joiner(ended=terminated(after=1), spec_digest=pod_spec_digest(spec())), join_failures=failures)

@@ -1,7 +1,8 @@
 """Computes digests of the inputs of a node's Kubernetes objects, to detect changes to the spec.
 
-Fields with default values are left out. An operator release with new fields or new defaults therefore computes the same
-digests.
+Fields with default values are left out, so an operator release with new fields computes the same digests. A default
+must never change. The API server has stored the previous one in every spec, where it would then count as a change and
+replace the nodes. `test_spec_defaults.py` checks that.
 
 `SPEC_FIELDS` decides which digests cover a field. `test_spec_field_effects.py` fails until a new field has a row.
 """

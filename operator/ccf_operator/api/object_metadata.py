@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Annotated
 
 from pydantic import Field, StringConstraints
@@ -13,6 +14,15 @@ LABEL_VALUE_PATTERN = r"^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$"
 
 VIRTUAL_NODE_PREFIX = "microsoft.containerinstance.virtualnode."
 """The prefix of the annotations that configure a confidential pod. Some change what its security policy must allow."""
+
+ANNOTATIONS_LIMIT = 250_000
+"""The bytes that the user's annotations and an encoded security policy can have on one object. Kubernetes allows
+256 KiB for all annotations, and the rest is for those that the operator adds."""
+
+
+def annotation_bytes(annotations: Mapping[str, str]) -> int:
+    """Return the size of annotations as the API server counts it."""
+    return sum(len(f"{key}{value}".encode()) for key, value in annotations.items())
 
 
 class ObjectMetadata(ApiModel):

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
+from ccf_operator.api.object_metadata import ANNOTATIONS_LIMIT, annotation_bytes
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
@@ -18,10 +19,6 @@ from ccf_operator.domain.spec_digests import revision_digest, with_policy
 from ccf_operator.inputs.security_policy import encoded, host_data_of, read_policy
 from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.model import names
-
-ANNOTATIONS_LIMIT = 250_000
-"""The bytes that the encoded policy and the user's annotations can have. Kubernetes allows 256 KiB for all of a pod's
-annotations, and the rest is for those of the operator."""
 
 
 def resolve_policy(spec: CCFNetworkSpec, data: Mapping[str, str | bytes] | None) -> PolicyInputs:
@@ -49,7 +46,7 @@ def resolve_policy(spec: CCFNetworkSpec, data: Mapping[str, str | bytes] | None)
 def _check_size(spec: CCFNetworkSpec, policy: str, name: str) -> None:
     shared = spec.object_metadata.annotations if spec.object_metadata is not None else None
     annotations = {**(shared or {}), **spec.pods.annotations}
-    room = ANNOTATIONS_LIMIT - sum(len(f"{key}{value}".encode()) for key, value in annotations.items())
+    room = ANNOTATIONS_LIMIT - annotation_bytes(annotations)
     if (size := len(encoded(policy))) > room:
         raise BadInput(
             f"{name} has {size} bytes as base64, but a pod's annotations have room for only {room}",

@@ -10,6 +10,7 @@ from typing import Any
 
 from ccf_operator.api.object_metadata import ObjectMetadata
 from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.render.valid_annotations import valid_annotations
 
 TRACKING_KEYS = frozenset(
     {
@@ -55,7 +56,8 @@ def _with_claim_metadata(volume: Mapping[str, Any], added: ObjectMetadata) -> Ma
 
 def _with_metadata(manifest: Mapping[str, Any], added: ObjectMetadata, left_out: Set[str]) -> dict[str, Any]:
     metadata = dict(manifest.get("metadata") or {})
-    for part, values in (("labels", added.labels), ("annotations", added.annotations)):
+    annotations = valid_annotations(manifest, added.annotations or {})
+    for part, values in (("labels", added.labels), ("annotations", annotations)):
         if allowed := {key: value for key, value in (values or {}).items() if key not in left_out}:
             metadata[part] = {**allowed, **(metadata.get(part) or {})}
     return {**manifest, "metadata": metadata} if metadata else dict(manifest)

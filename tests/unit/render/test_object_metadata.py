@@ -106,3 +106,34 @@ def test_field_changes_no_digest():
 
     assert digests(LABELED) == digests(spec())
     assert node_objects(order_of(Command.JOIN, objectMetadata=ADDED)) == (CONFIG_MAP, POD)
+
+
+APP_ARMOR = "container.apparmor.security.beta.kubernetes.io"
+DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
+
+
+@pytest.mark.parametrize(
+    ("key", "value", "is_kept"),
+    [
+        (f"{APP_ARMOR}/ccf", "runtime/default", True),
+        (f"{APP_ARMOR}/stage", "localhost/ledger", True),
+        (f"{APP_ARMOR}/ccf", "default", False),
+        (f"{APP_ARMOR}/proxy", "runtime/default", False),
+        (DELETION_COST, "-2147483648", True),
+        (DELETION_COST, "2147483648", False),
+        (DELETION_COST, "high", False),
+        ("seccomp.security.alpha.kubernetes.io/pod", "unconfined", False),
+    ],
+)
+def test_pod_gets_only_the_annotations_that_keep_it_valid(key, value, is_kept):
+    network = spec(objectMetadata={"annotations": {key: value}})
+    assert (key in with_object_metadata(POD, network)["metadata"]["annotations"]) == is_kept
+    assert key in with_object_metadata(CONFIG_MAP, network)["metadata"]["annotations"]
+
+
+@pytest.mark.parametrize("name", OBJECTS)
+def test_largest_annotations_are_left_out_if_all_do_not_fit(name):
+    added = {"owner": "payments", **{f"note-{number}": "漢" * 4096 for number in range(22)}}
+    result = with_object_metadata(OBJECTS[name], spec(objectMetadata={"annotations": added}))
+    kept = added.keys() & result["metadata"]["annotations"].keys()
+    assert ("owner" in kept, len(kept)) == (True, 21)

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+from ccf_operator.api.object_metadata import ANNOTATIONS_LIMIT
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.rollout_status import CurrentRevision, FallbackReason, RolloutPhase
 from ccf_operator.api.service_status import HighWaterMark, QuorumStatus, Verdict
@@ -16,7 +17,7 @@ from ccf_operator.domain.obstacles.sources import find_obstacles
 from ccf_operator.domain.presentation.rollout_summary import advise_on_rollout
 from ccf_operator.domain.rollout.fallback import find_fallback
 from ccf_operator.domain.rollout.join_policy import join_policy_target
-from ccf_operator.domain.security_policy import ANNOTATIONS_LIMIT, resolve_policy, unused_policy_copies, with_host_data
+from ccf_operator.domain.security_policy import resolve_policy, unused_policy_copies, with_host_data
 from ccf_operator.domain.spec_digests import revision_digest, revision_settings, spec_of_node, with_policy
 from ccf_operator.domain.steps.scaling import scale_and_replace_nodes
 from ccf_operator.model import names

@@ -83,8 +83,16 @@ def test_wrong_name_submits_nothing(history, capsys):
 
 @pytest.mark.parametrize(
     "values",
-    [["{a},{b}"], ["pod/{a}", "pods/{b}"], [" {a} , pod/{b}\n"], ["{a}\r\n", "\t{b}"], ["{b},{a}", "pod/{a}"]],
-    ids=["comma", "prefixes", "white space in a list", "white space around", "duplicate"],
+    [
+        ["{a},{b}"],
+        ["pod/{a}", "pods/{b}"],
+        [" {a} , pod/{b}\n"],
+        ["{a}\r\n", "\t{b}"],
+        ["{b},{a}", "pod/{a}"],
+        ["{a}  {b}"],
+        ["pod/{a}\r\npod/{b}\n"],
+    ],
+    ids=["comma", "prefixes", "white space in a list", "white space around", "duplicate", "spaces", "lines"],
 )
 def test_each_form_of_the_names_gives_the_same_decision(history, capsys, values):
     a, b = sorted(seen_alive(history))

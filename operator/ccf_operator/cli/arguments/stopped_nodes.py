@@ -9,6 +9,7 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.model.command_lines import STOPPED_NODE_FLAG
 
 _POD_PREFIX = re.compile(r"^pods?/")
+_SEPARATOR = re.compile(r"\s*,\s*|\s+")
 
 
 def parse_stopped_nodes(values: Iterable[str]) -> list[str]:
@@ -19,7 +20,7 @@ def parse_stopped_nodes(values: Iterable[str]) -> list[str]:
     """
     nodes = []
     for value in values:
-        names = [_POD_PREFIX.sub("", part.strip()) for part in value.split(",")]
+        names = [_POD_PREFIX.sub("", part) for part in _SEPARATOR.split(value.strip())]
         if "" in names:
             raise Failure(
                 Exit.USAGE,

@@ -74,7 +74,7 @@ StoppedNodes = Annotated[
         "--stopped-node",
         metavar="NAME",
         help="CCF node that outlived a taint or a deleted Node, and that you have stopped since. Repeat the option, or "
-        "separate the names with commas. A name can start with pod/.",
+        "separate the names with commas, spaces or line breaks. A name can start with pod/.",
     ),
 ]
 Number = Annotated[int | None, typer.Argument(metavar="ATTEMPT", help="Number of an attempt to show in detail.")]

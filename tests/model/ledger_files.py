@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from ccf_operator.api.node_status import LedgerHistory
 from ccf_operator.stage import reuse
-from model.ccf_model import Log, has_opened, last_tx_id, read_lineage, service_of
+from model.ccf_model import Log, has_opened, last_tx_id, previous_service, read_lineage, service_of
 from model.kubernetes_model import Claim, Violation
 
 
@@ -30,7 +30,14 @@ def count_present_files(claim: Claim, plan: LedgerHistory, wanted: Log, ledger: 
     What CCF wrote in a failed attempt does not count (rule 14). Two rare cases cost an extra copy, and do not count
     either. Both follow a joiner that stopped before its generation replaced the volume's earlier ledger: the next
     joiner ignores what that one replicated, and starts again if that one received the files of a discarded service.
+
+    A volume with transactions that a recovery before the last one dropped does not count either. The operator knows
+    only where the last recovery cut the ledger.
     """
+    own = _committed_files(claim, plan.lineage)
+    is_of_older_service = service_of(own) not in (service_of(ledger), previous_service(ledger))
+    if is_of_older_service and not _is_same_branch(own, ledger):
+        return 0
     of_joiners = (number for number, ancestors in claim.lineages.items() if not ancestors)
     unconfirmed = {number for number in (*claim.histories, *of_joiners) if plan.lineage and number > max(plan.lineage)}
     if not all(_is_same_branch(claim.histories.get(number, []), ledger) for number in unconfirmed):

@@ -68,6 +68,13 @@ def test_joiner_need_not_reuse_what_a_fenced_joiner_without_a_snapshot_replicate
     assert history.is_healthy()
 
 
+def test_joiner_need_not_reuse_a_volume_with_transactions_that_an_earlier_recovery_dropped():
+    history = old_network(Setup(leftovers=2, long_ledgers=True))
+    losses = [("approved loss", 0, 1), "repair", ("new image", 6, 3), "repair", ("day", 7, 0), ("late primary", 21, 0)]
+    loses_only_what_was_approved(history, event_sequence(*losses, "repair", ("replace nodes", 26, 6)))
+    assert history.is_healthy()
+
+
 @cache
 def _with_dropped_transactions():
     """Return a network whose nodes have reused the only volumes with transactions that a recovery dropped."""

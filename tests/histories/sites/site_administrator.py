@@ -90,6 +90,8 @@ class Administrator:
         if len(site.decisions) == before:
             return
         self.create(site, decision := site.decisions.pop())
+        if decision.spec.action is Action.IGNORE:
+            self._sites.invariants.record_consent(site, Action.IGNORE, [site.status.next_step])
         shown = {Action.APPROVE: site.status.attempt, Action.FAILOVER: site.status.archive}.get(decision.spec.action)
         if shown is not None:
             self._sites.invariants.record_consent(site, decision.spec.action, shown.possible_loss or [])

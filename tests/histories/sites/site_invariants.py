@@ -29,7 +29,7 @@ from model.ccf_model import (
     service_of,
     status_of,
 )
-from model.checks.loss_verdicts import NONE_LOST, shown_verdict
+from model.checks.loss_verdicts import NONE_FOUND, NONE_LOST, shown_verdict
 from model.checks.member_endpoint import requested_service
 from model.kubernetes_model import Claim as Volume
 from model.kubernetes_model import Violation
@@ -37,6 +37,8 @@ from model.site_history import Site
 
 if TYPE_CHECKING:
     from histories.sites.two_sites import TwoSites
+
+IGNORE_WARNING = "loses every transaction of their service"
 
 
 @dataclass(frozen=True)
@@ -125,7 +127,7 @@ class SiteInvariants:
             self._check_names_archived_branch(consent)
             return
         self._consents.append(consent)
-        if site is not self._sites.clone:
+        if action is Action.APPROVE and site is not self._sites.clone:
             self.excuses.record_approval(site, consent.text)
 
     def record_hindrance(self, site: Site) -> None:
@@ -219,7 +221,8 @@ class SiteInvariants:
     def _check_clone(self, site: Site) -> None:
         if site.status.attempt is None or not requested_service(site.status):
             return
-        texts = (it.text for it in self._consents if self._networks[it.uid] == (site, site.cluster_name))
+        approvals = (it for it in self._consents if it.action is not Action.IGNORE)
+        texts = (it.text for it in approvals if self._networks[it.uid] == (site, site.cluster_name))
         if not any(COPY_WARNING in text for text in texts):
             raise Violation(f"fork: the clone at {site.region} offers a service without a warning")
         self._sites.counts["clone offered with a warning"] += 1
@@ -261,7 +264,7 @@ class SiteInvariants:
 
     def _check_verdict(self, site: Site) -> None:
         verdict, service = shown_verdict(site.status)
-        if verdict == NONE_LOST and service in self._incomplete:
+        if verdict in (NONE_LOST, NONE_FOUND) and service in self._incomplete:
             raise Violation(f"false verdict: {site.region} says that service {service[:8]} lost nothing")
 
     def _check_offer(self, site: Site) -> None:
@@ -331,6 +334,8 @@ class SiteInvariants:
             owner = f"site {commit.site.name}" if commit.site.name else "the archive's owner"
             is_own_branch = commit.uid == consent.uid and not is_tail
             return is_named or (f"transactions that {owner} committed after" in consent.text and not is_own_branch)
+        if consent.action is Action.IGNORE:
+            return consent.site is site is commit.site and IGNORE_WARNING in consent.text
         is_original = COPY_WARNING in consent.text and commit.site.name == site.name
         is_known = is_named or is_tail or is_original or commit.site is site
         return consent.site is site and bool(consent.text) and is_known

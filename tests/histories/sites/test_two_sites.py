@@ -111,6 +111,12 @@ def test_site_that_ignores_its_lost_service_publishes_a_new_one() -> None:
     assert replay(_script("west has claimed", *failed_back, *forgotten))
 
 
+def test_failover_after_ignoring_a_lost_service_is_no_silent_loss() -> None:
+    restored = ("toggle standby", 10, 3), ("crash nodes", 11, 1), ("run", 0, 6)
+    forgotten = ("lose status", 6, 3), ("advice", 4, 1), ("delete volumes", 4, 2)
+    assert replay(_script("east has waived its claim", *restored, *forgotten))
+
+
 def test_members_learn_of_a_service_that_an_earlier_attempt_discarded() -> None:
     steps = ("crash nodes", 1, 4), "run", ("members", WEST, 0), ("lose site", WEST, 5), "repair", ("advice", WEST, 5)
     sites = start_of(script := _script("east follows", *steps))

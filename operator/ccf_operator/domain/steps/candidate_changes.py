@@ -72,11 +72,17 @@ def detach_node(candidate: Candidate, *, retry_at: datetime | None) -> None:
 
 
 def restart(candidate: Candidate, why: str, now: datetime) -> None:
-    """Forget a candidate's node and its failures, so that the next node starts without a delay."""
+    """Forget a candidate's node and its failures, so that the next node starts without a delay.
+
+    A candidate that was still awaited gets no result. Otherwise, a shorter ledger could win before this one is read.
+    """
     detach_node(candidate, retry_at=now)
     candidate.tries = candidate.unstarted = 0
     candidate.aborts = candidate.spec_digest = None
-    _conclude(candidate, CandidateResult.UNREACHABLE, why)
+    if candidate.result is None:
+        candidate.stage = CandidateStage.FENCING
+    else:
+        _conclude(candidate, CandidateResult.UNREACHABLE, why)
 
 
 def retry_sooner(candidate: Candidate, retry_at: datetime) -> None:

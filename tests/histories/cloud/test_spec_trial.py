@@ -5,8 +5,11 @@ from __future__ import annotations
 import copy
 from functools import cache
 
+import pytest
+
 from ccf_operator.api.attempt_status import SpecTrial
 from ccf_operator.api.rollout_status import RolloutPhase
+from ccf_operator.domain import effects as fx
 from ccf_operator.domain.rollout.spec_trial import SCHEDULED_WITHIN
 from histories.cloud.cloud_events import outlast_start_deadlines, restart_with_memory
 from model.governed import opened
@@ -20,22 +23,22 @@ TRY = SCHEDULED_WITHIN.total_seconds() + 45
 
 
 @cache
-def _stopped():
+def _stopped(previous, wanted):
     history = opened()
-    history.request_memory(str(LARGE))
+    history.request_memory(str(previous))
     history.run_to_completion()
     for machine in history.cluster.machines.values():
         machine.tainted = machine.name not in used_hosts(history)
-    history.request_memory(str(SMALL))
+    history.request_memory(str(wanted))
     outlast_start_deadlines(history, 4)
     assert history.status.rollout.phase is RolloutPhase.STOPPED
     history.statuses.clear()
     return history
 
 
-def stopped_without_a_spare_host():
-    """Return a network whose nodes request LARGE, and whose rollout to SMALL has stopped."""
-    return copy.deepcopy(_stopped())
+def stopped_without_a_spare_host(previous=LARGE, wanted=SMALL):
+    """Return a network whose rollout from one memory request to another has stopped."""
+    return copy.deepcopy(_stopped(previous, wanted))
 
 
 def used_hosts(history):
@@ -53,6 +56,8 @@ def requested(history):
 def test_network_recovers_on_smaller_hosts_and_completes_its_rollout():
     history = stopped_without_a_spare_host()
     restart_with_memory(history, used_hosts(history), MEDIUM)
+    run_for(history, 60, pause=25)
+    assert "the operator tries the spec" in history.status.next_step
     run_for(history, TRY, pause=25)
     assert has_winner(history), history.status.message
 
@@ -106,6 +111,52 @@ def test_recovery_returns_to_the_previous_revision_if_the_spec_does_not_fit_eith
     run_for(history, 60, pause=10)
     assert (has_winner(history), requested(history)) == (True, {LARGE})
     assert history.status.rollout.failure is not None
+
+
+@pytest.mark.parametrize("by_hand", [False, True], ids=["trial", "corrected spec"])
+def test_recreated_candidate_is_awaited_although_trusted_disks_would_suffice(by_hand):
+    history = stopped_without_a_spare_host()
+    *cut_off, intact = used_hosts(history)
+    for _ in range(3):
+        history.write()
+    for host in cut_off:
+        history.cluster.power_off(host, unsynced=2)
+    restart_with_memory(history, [intact], MEDIUM)
+    for host in cut_off:
+        history.cluster.power_on(host)
+    run_for(history, 30, pause=5)
+    if by_hand:
+        history.request_memory(str(TINY))
+    run_for(history, TRY, pause=25)
+    assert history.status.attempt.winner.tx_id.seqno >= max(history.committed)
+
+
+def test_trial_ends_if_the_api_server_keeps_refusing_the_pods_of_the_spec():
+    history = stopped_without_a_spare_host()
+    restart_with_memory(history, used_hosts(history), MEDIUM)
+    run_for(history, SCHEDULED_WITHIN.total_seconds() - 10, pause=10)
+    history.refused = frozenset({fx.CreateNode})
+    run_for(history, 2 * TRY, pause=25)
+    assert history.status.attempt.spec_trial is SpecTrial.FAILED
+
+
+def test_missing_node_returns_with_the_previous_revision_if_the_spec_fits_only_on_the_other_hosts():
+    history = stopped_without_a_spare_host(previous=SMALL, wanted=LARGE)
+    *large, small = used_hosts(history)
+    restart_with_memory(history, [*large, small], TINY)
+    run_for(history, TRY, pause=25)
+    for host in large:
+        history.cluster.machines[host].memory = HOST_MEMORY
+    history.cluster.machines[small].memory = MEDIUM
+    history.cluster.power_off(small)
+    run_for(history, 800, pause=40)
+    assert requested(history) == {LARGE}
+    history.accept()
+    history.submit_shares()
+    run_for(history, 60, pause=10)
+    history.cluster.power_on(small)
+    outlast_start_deadlines(history, 6)
+    assert history.status.ready_nodes == "3/3", history.status.message
 
 
 def test_status_offers_to_resume_a_rollout_whose_failure_has_another_or_an_unknown_cause():

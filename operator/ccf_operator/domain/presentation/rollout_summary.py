@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from ccf_operator.api.attempt_status import SpecTrial
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.rollout_status import RolloutPhase, RolloutStatus
 from ccf_operator.api.status import RefusedAttestation
@@ -16,6 +17,7 @@ from ccf_operator.domain.presentation.failed_nodes_advice import step_to_add_roo
 from ccf_operator.domain.presentation.message import (
     Message,
     Step,
+    clock_time,
     for_members,
     for_person,
     optional,
@@ -23,11 +25,11 @@ from ccf_operator.domain.presentation.message import (
 from ccf_operator.domain.presentation.processor_advice import advise_on_refused_processor
 from ccf_operator.domain.quorum.node_verdict import has_all_nodes
 from ccf_operator.domain.rollout.failed_nodes import NO_ROOM_AFTER, joiner_without_room
-from ccf_operator.domain.rollout.failures import awaits_permission
+from ccf_operator.domain.rollout.failures import awaits_permission, failure_of_spec
 from ccf_operator.domain.rollout.host_data import application_file, is_virtual, probed_host_data
 from ccf_operator.domain.rollout.join_policy import awaits_host_data
 from ccf_operator.domain.rollout.progress import describe_revisions
-from ccf_operator.domain.rollout.spec_trial import is_trial_running
+from ccf_operator.domain.rollout.spec_trial import SCHEDULED_WITHIN
 from ccf_operator.domain.sentences import join_sentences
 
 
@@ -73,16 +75,20 @@ def advise_on_rollout(context: ReadOnlyContext) -> Message | None:
 
 
 def add_stopped_rollout(context: ReadOnlyContext, message: Message) -> Message:
-    """Say how candidates can use the spec, if those with the previous revision fit on no Kubernetes node."""
-    attempt = context.status.attempt
-    if attempt is None or attempt.without_room_since is None or is_trial_running(context.status):
+    """Say whether candidates use the spec of a stopped rollout, and how they can if they fit on no Kubernetes node."""
+    attempt, failure = context.status.attempt, failure_of_spec(context)
+    if attempt is None or failure is None:
         return message
-    if context.now - attempt.without_room_since < NO_ROOM_AFTER:
+    if attempt.spec_trial is SpecTrial.RUNNING:
+        return message.with_details("The candidates failed with the previous revision, so they now use the spec.")
+    if attempt.spec_trial is SpecTrial.FAILED:
+        message = message.with_details("The candidates have already failed once with the spec.")
+    if attempt.without_room_since is None or context.now - attempt.without_room_since < NO_ROOM_AFTER:
         return message
-    text = (
-        "The candidates have the previous revision, because the rollout has stopped. If only pods with the current "
-        "spec fit, run:"
-    )
+    text = "If only pods with the current spec can run now, resume the rollout, so that the candidates use that spec:"
+    if attempt.spec_trial is None and failure.unscheduled:
+        begins_at = clock_time(attempt.without_room_since + SCHEDULED_WITHIN)
+        text = f"If the candidates still do not fit at {begins_at}, the operator tries the spec. To use it now, run:"
     return message.followed_by(optional(Step(text, offers.rollout(context, "resume"))))
 
 

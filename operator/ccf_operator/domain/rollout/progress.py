@@ -24,6 +24,7 @@ from ccf_operator.domain.membership.scaling import MembershipChanges, coming_joi
 from ccf_operator.domain.membership.trust_objections import trust_objection
 from ccf_operator.domain.nodes.image_probe import is_awaited
 from ccf_operator.domain.nodes.image_refusals import joiner_refusal
+from ccf_operator.domain.nodes.new_pod_settings import replacements_use_new_pod_settings
 from ccf_operator.domain.nodes.unexpected_answers import cannot_report_state
 from ccf_operator.domain.nodes.unreported import unreported_end
 from ccf_operator.domain.nodes.unresponsive import is_unresponsive
@@ -409,6 +410,10 @@ def _without_old_nodes(
     if len(observed.configs) > 1:
         last.phase, last.message = _RECONFIGURING
         return last, []
+    if len(trusted) < context.spec.nodes and replacements_use_new_pod_settings(context):
+        # The missing node may fit only with the previous settings, to which only a rollout in progress can return.
+        last.phase, last.message = _lacks_nodes(context, trusted)
+        return last, []
     complete = Event(EventReason.ROLLOUT_COMPLETE, f"The rollout is complete. {describe_revisions(before)}")
     over = {"phase": RolloutPhase.COMPLETE, "message": "", "paused": False, "failure": None}
     return last.model_copy(update={**over, "to": wanted_revision(context)}), [complete]
@@ -483,7 +488,7 @@ def _blocker_of_new_nodes(context: ReadOnlyContext, trusted: Set[str]) -> tuple[
     if is_awaited(context):
         return RolloutPhase.WAITING, f"The operator is determining the CCF version of image {context.spec.image}."
     if len(trusted) < context.spec.nodes:
-        return RolloutPhase.WAITING, f"The service has only {len(trusted)} of {context.spec.nodes} nodes."
+        return _lacks_nodes(context, trusted)
     if has_way_back(context):  # New nodes use the previous policy.
         return None
     if secrets := refused_for_nodes(context.observation, context.spec):
@@ -493,6 +498,10 @@ def _blocker_of_new_nodes(context: ReadOnlyContext, trusted: Set[str]) -> tuple[
     if awaits_host_data(context):
         return RolloutPhase.WAITING, f"The members must allow the host data {context.spec.host_data}."
     return None
+
+
+def _lacks_nodes(context: ReadOnlyContext, trusted: Set[str]) -> tuple[RolloutPhase, str]:
+    return RolloutPhase.WAITING, f"The service has only {len(trusted)} of {context.spec.nodes} nodes."
 
 
 def _describe_refusal(context: ReadOnlyContext, refused: Refused) -> str:

@@ -15,7 +15,7 @@ from ccf_operator.api.rollout_status import FallbackFailure
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.machines import accepts_pods
-from ccf_operator.domain.recovery.candidates import is_unschedulable
+from ccf_operator.domain.recovery.candidates import is_unschedulable, refusal_of_node
 from ccf_operator.domain.rollout.failures import failure_of_spec
 from ccf_operator.domain.rollout.fallback_failures import lacks_candidates
 from ccf_operator.domain.rollout.tried_revisions import RECOVERED_RESULTS
@@ -48,9 +48,11 @@ def updated_trial(context: ReadOnlyContext) -> SpecTrial | None:
         return None
     if trial is None and _do_candidates_fail(context):
         return SpecTrial.RUNNING
-    if trial is SpecTrial.RUNNING and not _uses_previous_revision(context) and _do_candidates_fail(context):
-        return SpecTrial.FAILED
-    return trial
+    if trial is not SpecTrial.RUNNING or _uses_previous_revision(context):
+        return trial
+    # No pod with the spec has ever started, so the spec can also be the reason why one does not.
+    never_starts = any(_never_starts(context, candidate) for candidate in _current_candidates(context))
+    return SpecTrial.FAILED if never_starts or _do_candidates_fail(context) else trial
 
 
 def has_trial_succeeded(context: ReadOnlyContext) -> bool:
@@ -83,6 +85,13 @@ def _current_candidates(context: ReadOnlyContext) -> list[Candidate]:
 
 def _has_process_failed(candidate: Candidate) -> bool:
     return candidate.out_of_memory or candidate.result in (CandidateResult.DAMAGED, CandidateResult.TIMED_OUT)
+
+
+def _never_starts(context: ReadOnlyContext, candidate: Candidate) -> bool:
+    """Return whether a candidate's pod has missed its start deadline, or the API server keeps refusing it."""
+    record = context.status.node(candidate.node or "")
+    refused = refusal_of_node(context, record) if record is not None else None
+    return candidate.unstarted > 0 or (refused is not None and context.now - refused.since >= SCHEDULED_WITHIN)
 
 
 def _lacks_room(context: ReadOnlyContext, candidate: Candidate) -> bool:

@@ -511,8 +511,8 @@ class Attempt(RecoveryBase):
     )
     has_newer_volume: Internal[bool | None] = Field(
         default=None,
-        description="True if a later release of the operator had written a volume when the winner was chosen. That "
-        "volume may hold a later service, even if it was excluded.",
+        description="True if the attempt has seen a volume that a later release of the operator wrote. That volume "
+        "may hold a later service, even if it was excluded or deleted.",
     )
     without_room_since: Internal[Moment | None] = Field(
         default=None,

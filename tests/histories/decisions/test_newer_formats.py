@@ -146,14 +146,17 @@ def test_newer_volume_makes_recovery_require_approval_and_is_not_reused_by_joine
     assert volume not in [one.name for one in unused_volumes(Draft.of(world.observe()))]
 
 
-@pytest.mark.parametrize("action", [Action.APPROVE, Action.EXCLUDE])
+@pytest.mark.parametrize("action", [Action.APPROVE, Action.EXCLUDE, "delete the PVC"])
 def test_recovery_without_a_newer_volume_does_not_rule_out_a_loss(action) -> None:
     world = World().running()
     volume = max(world.claims)
     world.kill(*world.living())
     make_annotation_newer(world, volume)
     world.settle()
-    world.decide(action, world.attempt.token, **({"volume": volume} if action is Action.EXCLUDE else {}))
+    if isinstance(action, Action):
+        world.decide(action, world.attempt.token, **({"volume": volume} if action is Action.EXCLUDE else {}))
+    else:
+        del world.claims[volume]
     world.settle()
     assert world.phase() is Phase.AWAITING_MEMBERS
     assert "Some committed transactions may have been lost" in world.status.message

@@ -145,7 +145,7 @@ def _skip_candidates(draft: Draft, loss: QuorumLoss) -> None:
     attempt = draft.attempt
     is_lossless = loss.proven and waiting.is_loss_ruled_out(draft)
     attempt.lossless_since = (attempt.lossless_since or draft.now) if is_lossless else None
-    attempt.has_newer_volume = bool(newer_formats(draft)) or None
+    attempt.has_newer_volume = attempt.has_newer_volume or bool(newer_formats(draft)) or None
     for candidate, why in waiting.stranded_candidates(draft):
         record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, why))
     if waiting.other_candidates_suffice(draft):

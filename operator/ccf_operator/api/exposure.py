@@ -20,6 +20,8 @@ QUALIFIED_NAME_PATTERN = (
     r"[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$"
 )
 """The form of an annotation key and of a load balancer class."""
+SOURCE_RANGES_ANNOTATION = "service.beta.kubernetes.io/load-balancer-source-ranges"
+"""The older form of `loadBalancerSourceRanges`, which the API server validates in the same way."""
 
 
 class ServiceType(StrEnum):

@@ -10,6 +10,7 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
+from ccf_operator.api.exposure import SOURCE_RANGES_ANNOTATION, ServiceType
 from ccf_operator.api.object_metadata import ANNOTATIONS_LIMIT, annotation_bytes
 
 _APP_ARMOR = "container.apparmor.security.beta.kubernetes.io/"
@@ -29,6 +30,8 @@ def valid_annotations(manifest: Mapping[str, Any], added: Mapping[str, str]) -> 
     """Return the `added` annotations that keep a manifest valid. If they are too large, the largest are left out."""
     own = (manifest.get("metadata") or {}).get("annotations") or {}
     kept = {key: value for key, value in added.items() if key not in own}
+    if manifest.get("kind") == "Service" and manifest["spec"].get("type") != ServiceType.LOAD_BALANCER:
+        kept.pop(SOURCE_RANGES_ANNOTATION, None)
     if manifest.get("kind") == "Pod":
         kept = {key: value for key, value in kept.items() if _is_valid_on_pod(manifest["spec"], key, value)}
     while kept and annotation_bytes(own) + annotation_bytes(kept) > ANNOTATIONS_LIMIT:

@@ -7,6 +7,7 @@ from copy import deepcopy
 import pytest
 
 from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus
+from ccf_operator.api.exposure import SOURCE_RANGES_ANNOTATION, Services
 from ccf_operator.api.node_status import Command
 from ccf_operator.domain import spec_digests
 from ccf_operator.render.backup_pods import BackupOrder, restored_claim, verifier_pod
@@ -137,3 +138,11 @@ def test_largest_annotations_are_left_out_if_all_do_not_fit(name):
     result = with_object_metadata(OBJECTS[name], spec(objectMetadata={"annotations": added}))
     kept = added.keys() & result["metadata"]["annotations"].keys()
     assert ("owner" in kept, len(kept)) == (True, 21)
+
+
+def test_only_a_load_balancer_gets_the_annotation_for_its_source_ranges():
+    network = spec(objectMetadata={"annotations": {SOURCE_RANGES_ANNOTATION: "192.0.2.0/24"}})
+    settings = Services.model_validate({"client": {"type": "LoadBalancer"}})
+    client, headless = (with_object_metadata(one, network) for one in services(NETWORK, settings=settings))
+    assert SOURCE_RANGES_ANNOTATION in client["metadata"]["annotations"]
+    assert SOURCE_RANGES_ANNOTATION not in headless["metadata"].get("annotations", {})

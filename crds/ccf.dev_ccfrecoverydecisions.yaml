@@ -94,7 +94,7 @@ spec:
                   permanently ignore the orphaned volumes and start a new service. Start: run one recovery now, in any mode.
                   Unless the quorum is already permanently lost, Start first terminates all nodes. Failover: take the archive
                   over from a fenced site, and accept the data loss in status.archive.possibleLoss. Switchover: stop this
-                  site and hand the service over to a standby without loss.'
+                  site and hand the service over to a standby.'
                 type: string
                 enum:
                 - Approve

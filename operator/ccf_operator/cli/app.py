@@ -28,7 +28,7 @@ GROUPS = {
         "backup": LazyCommand("backups:backup", "Back up the ledger of a network."),
         "verify-backup": LazyCommand("backups:verify_backup", "Verify that a backup is still intact."),
         "rollout": LazyCommand("rollout:rollout", "Inspect and control the rolling replacement of nodes."),
-        "switchover": LazyCommand("sites:switchover", "Move a healthy network to its standby without loss."),
+        "switchover": LazyCommand("sites:switchover", "Move a healthy network to its standby."),
         "certificates": LazyCommand("certificates:certificates", "Show when certificates expire and who renews them."),
         "policy": LazyCommand("policy:policy", "Prepare the security policy of a confidential network."),
         "constitution": LazyCommand("constitution:constitution", "Test a constitution before you use it."),

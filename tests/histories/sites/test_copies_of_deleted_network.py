@@ -51,6 +51,7 @@ def test_copy_and_original_both_need_an_approval_if_their_annotations_name_no_pv
 @with_and_without_site
 def test_original_whose_annotations_name_no_pvc_takes_its_archive_over_with_a_failover(name):
     site, ledger = recreated_after_release_0_5_0(name)
+    assert "cannot tell it from a copy" in run(site).status.message
     assert asks_for_failover(decide(site, "VolumesFound"))
     take_over(site).run_to_completion(decides=True)
     assert commit(site)[: len(ledger)] == ledger

@@ -67,9 +67,9 @@ def test_first_confirmation_expires_the_decision_only_beyond_the_clock_skew(serv
     assert ClaimPod().check(now=35, served_at=served_at) is expected
 
 
-def test_site_that_has_been_quiet_for_a_whole_watch_causes_no_wait():
+def test_site_that_has_been_quiet_for_a_whole_watch_by_any_permitted_clock_causes_no_wait():
     pod = ClaimPod()
-    assert pod.check(now=0, served_at=-20) is PROCEEDS
+    assert pod.check(now=0, served_at=-50) is PROCEEDS
     pod.signals.write.assert_not_called()
 
 

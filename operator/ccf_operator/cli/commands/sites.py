@@ -63,7 +63,7 @@ async def failover(
 async def switchover(
     kubectl: Kubectl, name: NetworkName, to_site: ToSite, deciding: DecidingOptions, seconds: WaitSeconds = 300
 ) -> None:
-    """Move a healthy network to its standby without loss.
+    """Move a healthy network to its standby.
 
     Run this command at the active site. It stops the service, and prints the last TxID that was handed over.
     """

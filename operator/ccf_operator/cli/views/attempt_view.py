@@ -161,17 +161,17 @@ def history_section(network: str, history: Sequence[AttemptSummary]) -> Renderab
             str(past.tx_id or "–"),
             span(past.ended_at - begun) if begun is not None else "–",
             clock(past.ended_at),
-            _loss_cell(recorded_data_loss(past).verdict) if good else "–",
+            _loss_cell(recorded_data_loss(past)) if good else "–",
             _winner_cell(past),
         )
     notes = [Text(f"Attempt {past.number}: {shorten(past.message)}", style="dim") for past in history if past.message]
     return titled("History", rows, *notes)
 
 
-def _loss_cell(verdict: LossVerdict) -> Text:
-    if verdict is LossVerdict.RULED_OUT:
-        return Text("none", style="good")
-    return Text("certain", style="bad") if verdict is LossVerdict.CERTAIN else Text("possible", style="warn")
+def _loss_cell(loss: DataLoss) -> Text:
+    if loss.verdict is LossVerdict.RULED_OUT:
+        return Text("none found" if loss.handed_over else "none", style="good")
+    return Text("certain", style="bad") if loss.verdict is LossVerdict.CERTAIN else Text("possible", style="warn")
 
 
 def _winner_cell(past: AttemptSummary) -> str:

@@ -558,7 +558,7 @@ MEANINGS: tuple[Meaning, ...] = (
         Reason.HANDING_OVER,
         (Phase.RECOVERING,),
         Health.WORKS,
-        "A switchover has proven that nothing is missing, and archives the end of the ledger.",
+        "A switchover has found nothing missing, and archives the end of the ledger.",
         _NO_ACTION,
         runbook=Runbook.ARCHIVE_AND_FAILOVER,
     ),

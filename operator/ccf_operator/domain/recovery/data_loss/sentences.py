@@ -64,7 +64,7 @@ def describe_verdict(loss: DataLoss, recovery: str = "this recovery") -> str:
     """Return a clause, without a final period, that says whether `recovery` lost committed transactions."""
     match loss.verdict:
         case LossVerdict.RULED_OUT if loss.handed_over:
-            return f"The previous site found no committed transaction missing before {recovery}"
+            return "The previous site found no committed transaction missing when it handed the ledger over"
         case LossVerdict.RULED_OUT:
             return f"No committed transaction was lost in {recovery}"
         case LossVerdict.CERTAIN:

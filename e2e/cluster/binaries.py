@@ -16,7 +16,7 @@ import subprocess
 import tempfile
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -25,7 +25,16 @@ from e2e.cluster.commands import run
 from e2e.cluster.layout import SOURCE, cache_directory
 from e2e.cluster.say import ClusterError, say
 
-_COMPILED_VERSION = "v1.34.4"
+_DEFAULT_VERSION = "1.34.4"
+_NEWEST_VERSION = "1.37.2"
+_KUBERNETES_PROGRAMS = (
+    "kube-apiserver",
+    "kube-controller-manager",
+    "kube-scheduler",
+    "kubelet",
+    "kube-proxy",
+    "kubectl",
+)
 _VERSION_PACKAGE = "k8s.io/component-base/version"
 _PROGRESS_INTERVAL = 15.0
 
@@ -68,35 +77,29 @@ class Module:
         return Path(json.loads(found)["Dir"])
 
 
-_MAJOR, _MINOR = _COMPILED_VERSION.removeprefix("v").split(".")[:2]
+def _kubernetes(name: str, version: str) -> Module:
+    """Return a module that builds the programs of the Kubernetes release that its go.mod pins."""
+    major, minor, _patch = version.split(".")
+    stamped = {"gitVersion": f"v{version}", "gitMajor": major, "gitMinor": minor}
+    return Module(
+        name,
+        {program: f"k8s.io/kubernetes/cmd/{program}" for program in _KUBERNETES_PROGRAMS},
+        {f"{_VERSION_PACKAGE}.{variable}": value for variable, value in stamped.items()},
+    )
+
+
+_DEFAULT = _kubernetes("kubernetes", _DEFAULT_VERSION)
 MODULES = (
-    Module(
-        "kubernetes",
-        {
-            "etcd": "go.etcd.io/etcd/server/v3",
-            **{
-                name: f"k8s.io/kubernetes/cmd/{name}"
-                for name in (
-                    "kube-apiserver",
-                    "kube-controller-manager",
-                    "kube-scheduler",
-                    "kubelet",
-                    "kube-proxy",
-                    "kubectl",
-                )
-            },
-        },
-        {
-            f"{_VERSION_PACKAGE}.gitVersion": _COMPILED_VERSION,
-            f"{_VERSION_PACKAGE}.gitMajor": _MAJOR,
-            f"{_VERSION_PACKAGE}.gitMinor": _MINOR,
-        },
-        ("kubernetes-server=1.34.3", "kubernetes-node=1.34.3", "kubernetes-client=1.34.3"),
+    replace(
+        _DEFAULT,
+        programs={"etcd": "go.etcd.io/etcd/server/v3", **_DEFAULT.programs},
+        conda_packages=("kubernetes-server=1.34.3", "kubernetes-node=1.34.3", "kubernetes-client=1.34.3"),
     ),
     Module("coredns", {"coredns": "ccf.dev/e2e/cluster/coredns"}, {}),
     Module("helm", {"helm": "helm.sh/helm/v4/cmd/helm"}, {}, ("kubernetes-helm=4.2.0",)),
     Module("pause", {"pause": "ccf.dev/e2e/cluster/pause"}, {}),
 )
+NEWEST = _kubernetes("kubernetes-1.37", _NEWEST_VERSION)
 
 
 def binaries_directory(modules: Sequence[Module] = MODULES) -> Path:
@@ -132,29 +135,49 @@ def ensure_binaries(modules: Sequence[Module] = MODULES) -> Path:
 def cluster_binaries(version: str | None = None) -> Path:
     """Return the directory of the cluster's programs for a Kubernetes version, by default `KUBERNETES_VERSION`.
 
-    Other versions than the default one come only from conda-forge. All versions share etcd, CoreDNS and Helm.
+    The newest version is always compiled. Versions other than that and the default one come only from conda-forge. All
+    versions share etcd, CoreDNS and Helm.
     """
     version = (version or os.environ.get("KUBERNETES_VERSION", "")).removeprefix("v")
-    if version in ("", f"{_MAJOR}.{_MINOR}"):
+    if version in ("", _minor_of(_DEFAULT_VERSION)):
         return ensure_binaries()
+    if version in (_NEWEST_VERSION, _minor_of(_NEWEST_VERSION)):
+        compiled = ensure_binaries([NEWEST])
+        return _with_shared_programs(compiled.name, lambda into: _link(compiled.iterdir(), into))
     if not re.fullmatch(r"1\.\d+(\.\d+)?", version):
         raise ClusterError(f"KUBERNETES_VERSION={version} is not a version such as 1.29 or 1.29.4")
+    return _with_shared_programs(version, lambda into: _install_version(version, into))
+
+
+def _minor_of(version: str) -> str:
+    return version.rpartition(".")[0]
+
+
+def _with_shared_programs(name: str, add_kubernetes: Callable[[Path], None]) -> Path:
+    """Return a cached directory with the default programs, in which `add_kubernetes` provides those of Kubernetes."""
     default = binaries_directory()
-    directory = default.with_name(f"{default.name}-{version}")
+    directory = default.with_name(f"{default.name}-{name}")
     if directory.is_dir():
         return directory
-    if shutil.which("micromamba") is None:
-        raise ClusterError(f"Kubernetes {version} comes from conda-forge: install micromamba")
     ensure_binaries()
-    packages = tuple(f"kubernetes-{part}={version}" for part in ("server", "node", "client"))
     with _locked(directory.parent / "lock"):
         if not directory.is_dir():
             with _completed_as(directory) as partial:
-                _install_from_conda(replace(MODULES[0], conda_packages=packages), partial)
-                for program in default.iterdir():
-                    if not program.name.startswith("kube"):
-                        (partial / program.name).hardlink_to(program)
+                add_kubernetes(partial)
+                _link((one for one in default.iterdir() if one.name not in _KUBERNETES_PROGRAMS), partial)
     return directory
+
+
+def _link(programs: Iterable[Path], into: Path) -> None:
+    for program in programs:
+        (into / program.name).hardlink_to(program)
+
+
+def _install_version(version: str, into: Path) -> None:
+    if shutil.which("micromamba") is None:
+        raise ClusterError(f"Kubernetes {version} comes from conda-forge: install micromamba")
+    packages = tuple(f"kubernetes-{part}={version}" for part in ("server", "node", "client"))
+    _install_from_conda(replace(_DEFAULT, conda_packages=packages), into)
 
 
 @contextmanager

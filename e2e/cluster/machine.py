@@ -32,6 +32,8 @@ PAUSE_IMAGE = "docker.io/local/pause:1"
 _PRIVATE_DIRECTORIES = ("/run/containerd", "/var/lib/cni", "/var/lib/kubelet", "/var/log/containers")
 # Before 1.30, this path is hard-coded too, and a kubelet deletes the logs of pods that it does not know.
 _POD_LOGS = "/var/log/pods"
+# The kubelet of 1.37 has no flag for another file.
+_BOOT_ID = "/proc/sys/kernel/random/boot_id"
 
 
 def containerd(machine: Machine) -> Daemon:
@@ -75,7 +77,6 @@ def start_kubelet(machine: Machine, binaries: Path) -> None:
             f"--node-labels=topology.kubernetes.io/zone={machine.zone}",
             f"--root-dir={machine.directory / 'kubelet'}",
             f"--cert-dir={machine.directory / 'kubelet-pki'}",
-            f"--boot_id_file={machine.boot_id_file}",
             "--v=2",
         ],
         _daemon_group(machine),
@@ -210,7 +211,7 @@ def _boot_script(machine: Machine) -> str:
     for path in (*_PRIVATE_DIRECTORIES, _POD_LOGS, logs):
         Path(path).mkdir(parents=True, exist_ok=True)
     mounts = " && ".join(f"mount -t tmpfs tmpfs {path}" for path in _PRIVATE_DIRECTORIES)
-    mounts += f" && mount --bind {logs} {_POD_LOGS}"
+    mounts += f" && mount --bind {logs} {_POD_LOGS} && mount --bind {machine.boot_id_file} {_BOOT_ID}"
     # Mounts propagate only among this node's processes, and never to the host.
     return f"mount --make-rshared / && {mounts} && exec containerd --config {_write_containerd_config(machine)}"
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from e2e.cluster.binaries import binaries_directory, cluster_binaries
+from e2e.cluster.binaries import MODULES, NEWEST, binaries_directory, cluster_binaries
 from e2e.cluster.say import ClusterError
 
 
@@ -20,6 +20,23 @@ def default(tmp_path, monkeypatch):
 def test_default_version_needs_no_micromamba(default, monkeypatch, version):
     monkeypatch.setenv("KUBERNETES_VERSION", version)
     assert cluster_binaries() == default
+
+
+@pytest.mark.parametrize("version", ["1.37", "1.37.2"])
+def test_newest_version_is_compiled_and_shares_the_other_programs(default, version):
+    compiled = binaries_directory([NEWEST])
+    compiled.mkdir()
+    (compiled / "kubelet").write_text("newest")
+    for name in ("kubelet", "etcd"):
+        (default / name).write_text("default")
+    found = {path.name: path.read_text() for path in cluster_binaries(version).iterdir()}
+    assert found == {"kubelet": "newest", "etcd": "default"}
+
+
+@pytest.mark.parametrize("module", [MODULES[0], NEWEST], ids=lambda module: module.name)
+def test_programs_report_the_version_that_their_module_pins(module):
+    [version] = (value for name, value in module.variables.items() if name.endswith(".gitVersion"))
+    assert f"k8s.io/kubernetes {version}" in (module.directory / "go.mod").read_text()
 
 
 @pytest.mark.parametrize(("version", "cause"), [("latest", "not a version"), ("1.29", "install micromamba")])

@@ -67,7 +67,7 @@ async def test_disabling_policies_keeps_a_foreign_policy_with_the_same_name(
     assert await found(gateway, namespace) is not None
 
 
-async def test_clients_in_the_spec_become_ingress_peers_unchanged(
+async def test_clients_in_the_spec_become_ingress_peers_without_host_bits(
     gateway: Gateway, namespace: str, create_network: Create
 ) -> None:
     tellers = {
@@ -75,7 +75,8 @@ async def test_clients_in_the_spec_become_ingress_peers_unchanged(
         "podSelector": {"matchLabels": {"app": "teller"}},
     }
     offices = {"ipBlock": {"cidr": "192.0.2.0/24", "except": ["192.0.2.128/25"]}}
-    create_network(minimal(networkPolicy={"clients": [tellers, offices]}))
+    written = {"ipBlock": {"cidr": "192.0.2.7/24", "except": ["192.0.002.129/25"]}}
+    create_network(minimal(networkPolicy={"clients": [tellers, written]}))
 
     assert await apply(gateway, namespace, OPERATOR) == []
 

@@ -17,6 +17,7 @@ from typing import Any
 from ccf_operator.contract.archive import Task
 from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
+from ccf_operator.render.ip_ranges import with_canonical_ranges
 from ccf_operator.render.metadata import owned_metadata
 
 _PEER_PORTS = (names.CLIENT_PORT, names.JOIN_PORT, names.NODE_PORT, names.HISTORY_PORT)
@@ -84,4 +85,4 @@ def network_policy(
 def _rule(ports: Sequence[int], *sources: Mapping[str, Any]) -> dict[str, Any]:
     """Return a rule that lets `sources` reach `ports`, also through a mesh. Without sources, it allows everyone."""
     rule: dict[str, Any] = {"ports": [{"protocol": "TCP", "port": port} for port in (*ports, MESH_TUNNEL_PORT)]}
-    return {**rule, "from": [dict(source) for source in sources]} if sources else rule
+    return {**rule, "from": [with_canonical_ranges(source) for source in sources]} if sources else rule

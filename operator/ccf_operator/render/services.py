@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ccf_operator.api.exposure import Services, ServiceSettings, ServiceType
+from ccf_operator.api.exposure import SOURCE_RANGES_ANNOTATION, Services, ServiceSettings, ServiceType
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.model import labels, names
 from ccf_operator.model.names import NetworkRef
+from ccf_operator.render.ip_ranges import canonical_range
 from ccf_operator.render.metadata import owned_metadata
 
 EXTERNAL_DNS_PREFIXES = ("external-dns.kubernetes.io/", "external-dns.alpha.kubernetes.io/")
@@ -56,6 +57,9 @@ def _exposed_service(network: NetworkRef, name: str, label: str, settings: Servi
     """
     given = (settings or ServiceSettings()).model_dump(mode="json", by_alias=True)
     annotations = given.pop("annotations")
+    given["loadBalancerSourceRanges"] = [canonical_range(one) for one in given["loadBalancerSourceRanges"] or ()]
+    if annotations and (ranges := annotations.get(SOURCE_RANGES_ANNOTATION)):
+        annotations[SOURCE_RANGES_ANNOTATION] = ",".join(canonical_range(one.strip()) for one in ranges.split(","))
     spec = {
         "type": ServiceType.CLUSTER_IP.value,
         **{field: value for field, value in given.items() if value},

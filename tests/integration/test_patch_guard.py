@@ -1,29 +1,39 @@
 """A real API server enforces the chart's patch guard, and agrees with `model/patch_guard.py` and the plugin.
 
-KUBERNETES_VERSION=1.30 runs these tests on the oldest version that has admission policies.
+KUBERNETES_VERSION=1.30 runs these tests on the oldest version that has admission policies. The tests of
+MutatingAdmissionPolicies need 1.34 or later.
 """
 
 from __future__ import annotations
 
+import asyncio
 import copy
 import json
+import os
 import re
 import ssl
+import subprocess
 import uuid
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 from functools import partial
 
 import httpx
 import pytest
 import yaml
 
+from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource
 from ccf_operator.cli.cluster.kubectl import Kubectl
 from ccf_operator.cli.cluster.operator_pods import OperatorPod
+from ccf_operator.cli.preflight.admission import DryRunContext, judge_dry_run
 from ccf_operator.cli.preflight.admission_notes import judge_warnings
 from ccf_operator.cli.preflight.findings import Result
 from ccf_operator.cli.preflight.guard_policy import check_guard
 from ccf_operator.cli.preflight.node_updates import check_node_updates
 from ccf_operator.cli.preflight.reads import Cluster
+from ccf_operator.domain.presentation.obstacle_advice import step_for
+from ccf_operator.kube.errors import from_answer
+from ccf_operator.kube.refusal_reasons import reason_of
 from ccf_operator.model import labels, patch_guard
 from ccf_operator.model.names import NetworkRef
 from integration.conftest import CHART, OPERATOR_NAMESPACE, OPERATOR_USER
@@ -34,12 +44,19 @@ from integration.objects import until
 POLICY = f"{OPERATOR_NAMESPACE}-ccf-operator-patch-guard"
 LABEL = {"metadata": {"labels": {labels.TRUSTED: "true"}}}
 NEW_IMAGE = {"spec": {"containers": [{"name": "ccf", "image": "app:2"}]}}
+BETA_POLICIES = (
+    "--feature-gates=MutatingAdmissionPolicy=true",
+    "--runtime-config=admissionregistration.k8s.io/v1beta1=true",
+)
+"""The flags with which Kubernetes 1.34 and 1.35 serve MutatingAdmissionPolicies."""
 
 
 @pytest.fixture(scope="module")
 def cluster(binaries, helm, tmp_path_factory):
     """A separate cluster, because the policy applies to all namespaces."""
-    with running(binaries, tmp_path_factory.mktemp("guarded"), OPERATOR_USER) as plane:
+    version = subprocess.check_output([binaries / "kube-apiserver", "--version"], text=True)
+    flags = BETA_POLICIES if re.search(r"v1\.3[45]\.", version) else ()
+    with running(binaries, tmp_path_factory.mktemp("guarded"), OPERATOR_USER, *flags) as plane:
         if "ValidatingAdmissionPolicy" not in plane.kubectl("api-resources").stdout:
             pytest.skip("This Kubernetes version has no admission policies.")
         release = ("ccf-operator", str(CHART), f"--namespace={OPERATOR_NAMESPACE}", "--create-namespace")
@@ -188,6 +205,68 @@ async def test_operator_can_release_and_ungate_pods_despite_a_mirror(pods, webho
     for pod in (deleting, exited):
         pods.patch(pod, release).raise_for_status()
     pods.patch(gated, {"spec": {"schedulingGates": None}}).raise_for_status()
+
+
+@pytest.fixture
+def mutating_policy(cluster, pods):
+    """A function that applies a MutatingAdmissionPolicy with this expression to the updates of `pods`."""
+    served = re.search(r"(\S+) +false +MutatingAdmissionPolicy$", cluster.kubectl("api-resources").stdout, re.MULTILINE)
+    if served is None:
+        pytest.skip("This Kubernetes version has no mutating admission policies.")
+
+    def create(expression: str) -> None:
+        common = {"apiVersion": served[1], "metadata": {"name": pods.namespace}}
+        rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["UPDATE"], "resources": ["pods"]}
+        namespace = {"matchLabels": {"kubernetes.io/metadata.name": pods.namespace}}
+        policy = {
+            "matchConstraints": {"resourceRules": [rule], "namespaceSelector": namespace},
+            "mutations": [{"patchType": "JSONPatch", "jsonPatch": {"expression": expression}}],
+            "reinvocationPolicy": "Never",
+        }
+        for kind, spec in (("Policy", policy), ("PolicyBinding", {"policyName": pods.namespace})):
+            manifest = json.dumps({**common, "kind": f"MutatingAdmission{kind}", "spec": spec})
+            cluster.kubectl("create", "-f", "-", stdin=manifest).check_returncode()
+
+    return create
+
+
+@pytest.mark.parametrize(
+    ("value", "reason"),
+    [
+        pytest.param("'mirror.example/app:1'", ObstacleReason.POD_REWRITTEN, id="it changes the image"),
+        pytest.param("object.metadata.annotations['mirror']", ObstacleReason.POLICY_DENIED, id="it fails"),
+    ],
+)
+async def test_advice_for_a_mutating_policy_finds_that_policy(cluster, binaries, pods, mutating_policy, value, reason):
+    pod = pods.create(STATES["node"])
+    mutating_policy(f"[JSONPatch{{op: 'replace', path: '/spec/containers/1/image', value: {value}}}]")
+
+    async def refusal():
+        response = pods.patch(pod, LABEL, dry_run=True)
+        return None if response.is_success else from_answer(response.status_code, response.content)
+
+    error = await until("the API server has loaded the policy", refusal)
+    assert reason_of(error) is reason
+
+    obstacle = Obstacle(
+        source=ObstacleSource.API_SERVER, reason=reason, object="Pod a", message=error.message, since=datetime.now(UTC)
+    )
+    environment = {
+        "PATH": f"{binaries}:{os.defpath}",
+        "KUBECONFIG": str(cluster.kubeconfig),
+        "HOME": str(cluster.directory),
+    }
+    command = step_for(obstacle, pods.namespace).command
+    assert pods.namespace in await asyncio.to_thread(
+        subprocess.check_output, command, shell=True, env=environment, text=True
+    )
+
+
+async def test_check_blames_no_spec_if_the_user_may_not_impersonate(cluster, pods, plugin) -> None:
+    reads = plugin(cluster.operator_kubeconfig)
+    response = await reads.try_patch(pods.create(STATES["node"]), LABEL, "system:serviceaccount:other:ccf-operator")
+    finding = judge_dry_run("pod.node", "a pod", response, DryRunContext(as_operator=True))
+    assert (finding.result, "impersonate" in finding.message) == (Result.SKIPPED, True), finding.message
 
 
 async def test_message_that_is_too_long_still_starts_with_the_refusal(pods) -> None:

@@ -1,7 +1,7 @@
 """Maps an API server error to the reason that the status shows for a blocked action (`ObstacleReason`).
 
 The error's message is matched first, then its HTTP status. The patterns match messages from kube-apiserver's admission
-plugins and webhooks, its authorizer, and etcd (Kubernetes 1.30 to 1.34), and from OpenShift's admission. Webhooks and
+plugins and webhooks, its authorizer, and etcd (Kubernetes 1.30 to 1.37), and from OpenShift's admission. Webhooks and
 policies come first, because their messages can quote any text.
 """
 
@@ -25,6 +25,8 @@ _BY_MESSAGE: tuple[tuple[re.Pattern[str], ObstacleReason], ...] = (
     (re.compile(r"admission webhook .* denied the request"), ObstacleReason.ADMISSION_DENIED),
     (re.compile(patch_guard.REFUSAL), ObstacleReason.POD_REWRITTEN),
     (re.compile(r"ValidatingAdmissionPolicy .* denied request"), ObstacleReason.POLICY_DENIED),
+    # A MutatingAdmissionPolicy that fails does not name its kind.
+    (re.compile(r"""\bpolicy ('\S+' with binding '\S+'|"\S+") denied request"""), ObstacleReason.POLICY_DENIED),
     (_IMMUTABLE_POD_FIELD, ObstacleReason.POD_REWRITTEN),
     (re.compile(r"exceeded quota|insufficient quota|failed quota|unknown for quota"), ObstacleReason.QUOTA_EXCEEDED),
     (re.compile(r"(minimum|maximum) \S+ usage per \w+ is|limit to request ratio"), ObstacleReason.LIMIT_RANGE_VIOLATED),
@@ -43,7 +45,7 @@ _BY_MESSAGE: tuple[tuple[re.Pattern[str], ObstacleReason], ...] = (
         ObstacleReason.IPV4_UNAVAILABLE,
     ),
     (re.compile(r"database space exceeded"), ObstacleReason.DATABASE_FULL),
-    (re.compile(r'User ".*" cannot \w+ |cannot set (blockOwnerDeletion|an ownerRef)'), ObstacleReason.FORBIDDEN),
+    (re.compile(r'User ".*" cannot [\w:-]+ |cannot set (blockOwnerDeletion|an ownerRef)'), ObstacleReason.FORBIDDEN),
     # The authorizer's messages matched above, so an admission plugin forbids any other named object.
     (re.compile(r'" is forbidden: '), ObstacleReason.ADMISSION_PLUGIN_DENIED),
 )

@@ -23,6 +23,14 @@ KNOWN = {one.reason for one in ADVICE if one.source is ObstacleSource.API_SERVER
             "WebhookFailed",
         ),
         (403, "Forbidden", 'admission webhook "check.corp.example" denied the request: no', "AdmissionDenied"),
+        (403, "Forbidden", "policy 'mirror' with binding 'all' denied request: no such key: tag", "PolicyDenied"),
+        (403, "Forbidden", 'policy "mirror" denied request: failed to configure policy', "PolicyDenied"),
+        (
+            403,
+            "Forbidden",
+            'pods is forbidden: User "ada" cannot impersonate-on:serviceaccount:create resource "pods" in API group ""',
+            "Forbidden",
+        ),
         (400, "", 'admission webhook "check.corp.example" denied the request: no', "AdmissionDenied"),
         (
             422,

@@ -17,7 +17,7 @@ from ccf_operator.model.command_lines import ReadingVerb, ReadOnlyCommand, kubec
 
 _NAME_PATTERNS = {
     "webhook": re.compile(r"""webhook ["'`]([^"'`\s]+)["'`]"""),
-    "policy": re.compile(r"""ValidatingAdmissionPolicy ["'`]([^"'`\s]+)["'`]"""),
+    "policy": re.compile(r"""(?:ValidatingAdmissionPolicy|\bpolicy) ["'`]([^"'`\s]+)["'`]"""),
     "quota": re.compile(r"""(?:exceeded|failed|unknown for) quota: ([^,:\s]+)"""),
     "image": re.compile(r"""image ["'`]([^"'`\s]+)["'`]"""),
     "missing": re.compile(r"""((?:configmap|secret|persistentvolumeclaim|serviceaccount)s? ["'`][^"'`]+["'`])"""),
@@ -61,6 +61,8 @@ def _in_namespace(verb: ReadingVerb, *words: str) -> ReadOnlyCommand:
     return kubectl_command(verb, *words, namespace="{namespace}")
 
 
+# This lists a category, because kubectl fails for an unknown kind, such as MutatingAdmissionPolicy before 1.36.
+_LIST_MUTATING = ReadOnlyCommand(f"{kubectl_command('get', 'api-extensions', '-o', 'name')} | grep ^mutating")
 LIST_WEBHOOKS = kubectl_command("get", "validatingwebhookconfigurations,mutatingwebhookconfigurations", "-o", "wide")
 
 _POLICIES = kubectl_command("get", "networkpolicy", "-n", "{namespace}")
@@ -88,9 +90,9 @@ ADVICE: tuple[Advice, ...] = (
     Advice(
         _API,
         ObstacleReason.POLICY_DENIED,
-        "A ValidatingAdmissionPolicy rejected the object.",
+        "A ValidatingAdmissionPolicy rejected the object, or a MutatingAdmissionPolicy failed.",
         "Change the policy so that it accepts {object}. To see the policy, run:",
-        kubectl_command("get", "validatingadmissionpolicy", "{policy}", "-o", "yaml"),
+        kubectl_command("get", "{policy_kind}", "{policy}", "-o", "yaml"),
     ),
     Advice(
         _API,
@@ -285,8 +287,8 @@ ADVICE: tuple[Advice, ...] = (
         "operator cannot change the pod's metadata without stopping its node, so it leaves the pod unchanged.",
         "Limit the mutating webhook or policy to the operation CREATE, or exempt the network's pods from it. Until "
         "then, the operator replaces a node only if it cannot serve without the change. To list the mutating "
-        "webhooks, run:",
-        kubectl_command("get", "mutatingwebhookconfigurations"),
+        "webhooks and policies, run:",
+        _LIST_MUTATING,
     ),
     Advice(
         _SCHEDULER,
@@ -685,6 +687,12 @@ def step_for(obstacle: Obstacle, namespace: str, alike: Sequence[Obstacle] = ())
     return Step(text, ReadOnlyCommand(offer.format(**values).rstrip()))
 
 
+def _is_mutating_policy(message: str) -> bool:
+    """Return whether a message names a policy without its kind, as only that of a MutatingAdmissionPolicy does."""
+    found = _NAME_PATTERNS["policy"].search(message)
+    return found is not None and found[0].startswith("policy")
+
+
 def _placeholder_values(one: Obstacle, namespace: str, alike: Sequence[Obstacle]) -> dict[str, str]:
     names = [each.object_name for each in (one, *alike)]
     found = {
@@ -694,6 +702,7 @@ def _placeholder_values(one: Obstacle, namespace: str, alike: Sequence[Obstacle]
     found |= {key: one.culprit or _IF_UNKNOWN[key] for key in ("machine", "container")}
     return {
         **found,
+        "policy_kind": "mutatingadmissionpolicy" if _is_mutating_policy(one.message) else "validatingadmissionpolicy",
         "object": one.object,
         "kind": one.object_kind.lower(),
         "name": one.object_name,

@@ -47,9 +47,10 @@ _RESOURCES = {
 """The API version and the plural of each kind that the operator uses."""
 _PAGE = 500
 
-WRITE_TIMEOUT = 40.0
-"""The seconds to wait for a write. The API server gives admission webhooks up to 34 s, and then responds itself.
+WRITE_TIMEOUT = 50.0
+"""The seconds to wait for a write.
 
+A write can wait 15 s in the API server's queue. The API server then gives admission up to 34 s, and responds itself.
 If the operator gave up earlier, the API server would abandon a write that a webhook only delays.
 """
 

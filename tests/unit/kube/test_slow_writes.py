@@ -33,7 +33,7 @@ def manifest(name, kind="Pod"):
     return {"apiVersion": "v1", "kind": kind, "metadata": {"namespace": "default", "name": name}}
 
 
-@pytest.mark.parametrize("seconds", [10, 30, 34])
+@pytest.mark.parametrize("seconds", [10, 30, 34, 15 + 34])
 def test_write_waits_as_long_as_the_api_server(seconds):
     server = SlowServer(seconds=seconds)
     virtual_time.run(Gateway(server).create(manifest("candidate")))

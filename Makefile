@@ -2,7 +2,7 @@
 # docs/get-started/requirements.md lists. `make check`, and `make demo` on an existing cluster, require neither Go nor root.
 SHELL := bash
 .DELETE_ON_ERROR:
-.PHONY: help check prerequisites lock test test-slow test-extended list-extended binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all e2e-ccf e2e-gitops bench bench-ledger bench-fresh-ledger bench-power-cut bench-lost-host bench-client-outage bench-used-volumes bench-reader bench-rollout bench-backup bench-archive bench-durability soak fuzz demo demo-clean demo-vm cluster cluster-down plugin release install-manifest crd docs docs-site clean
+.PHONY: help check prerequisites lock audit test test-slow test-extended list-extended binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all e2e-ccf e2e-gitops bench bench-ledger bench-fresh-ledger bench-power-cut bench-lost-host bench-client-outage bench-used-volumes bench-reader bench-rollout bench-backup bench-archive bench-durability soak fuzz demo demo-clean demo-vm cluster cluster-down plugin release install-manifest crd docs docs-site clean
 
 # sudo removes Go's usual directories from the PATH. On Debian, a user's PATH lacks the system programs.
 export PATH := $(PATH):/usr/sbin:/sbin:/usr/local/go/bin:/snap/bin
@@ -282,13 +282,23 @@ COMPILE = build/uv-tools/bin/uv pip compile --quiet --universal --generate-hashe
 	$(if $(filter all,$(UPGRADE)),--upgrade,$(foreach package,$(UPGRADE),--upgrade-package='$(package)'))
 LOCK = $(COMPILE) --python-version=3.11
 
-# The constraints give the image and the plugin the versions that the tests use.
+# The image is locked first, so that nothing else limits its versions. On Linux, the plugin and the tests get the same
+# ones. The override lifts the limit that the test dependency `ccf` declares for `cryptography`.
 lock: build/uv-tools/installed ## Regenerate the Python lock files and keep their versions. UPGRADE="name …" or UPGRADE=all upgrades packages
-	$(LOCK) pyproject.toml --extra=dev -o requirements-dev.lock
-	$(LOCK) pyproject.toml --constraints=requirements-dev.lock -o requirements.lock
-	$(LOCK) plugin/pyproject.toml --constraints=requirements-dev.lock -o hack/requirements/plugin.lock
+	$(LOCK) pyproject.toml -o requirements.lock
+	awk '/^[a-z]/ { print $$1 "; sys_platform == \"linux\"" }' requirements.lock > build/image-versions.txt
+	$(LOCK) plugin/pyproject.toml --constraints=build/image-versions.txt -o hack/requirements/plugin.lock
+	sed -n 's/^\(cryptography==.*\) \\$$/\1/p' hack/requirements/plugin.lock > build/overrides.txt
+	$(LOCK) pyproject.toml --extra=dev --constraints=build/image-versions.txt --overrides=build/overrides.txt -o requirements-dev.lock
 	for source in hack/requirements/*.in; do $(LOCK) $$source -o $${source%.in}.lock || exit; done
 	$(COMPILE) --python-version=3.12 tests/ccf_7.in -o tests/ccf_7.lock
+
+LOCKS ?= requirements.lock hack/requirements/plugin.lock
+
+audit: build/audit-tools/installed ## Fail if a package of the image or the plugin has a published vulnerability. LOCKS=all checks every lock file
+	for lock in $(if $(filter all,$(LOCKS)),$(wildcard *.lock tests/*.lock hack/requirements/*.lock),$(LOCKS)); do \
+		echo "$$lock"; build/audit-tools/bin/pip-audit --strict --disable-pip --require-hashes --requirement "$$lock" || failed=1; \
+	done; exit $${failed:-0}
 
 build/%-tools/installed: hack/requirements/%.lock
 	$(PYTHON) -m venv --clear $(@D)
@@ -305,7 +315,7 @@ $(STAMP): requirements-dev.lock pyproject.toml
 		$(PYTHON) -c 'import ensurepip, venv' 2>/dev/null || { apt-get update -q && apt-get install -yq $$package; } \
 		|| { echo "Python's venv module is required. On Debian or Ubuntu, install the package $$package."; exit 1; }
 	$(BIN)/pip --version >/dev/null 2>&1 || $(PYTHON) -m venv $(VENV)
-	$(BIN)/pip install --quiet --disable-pip-version-check --require-hashes -r requirements-dev.lock
+	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --require-hashes -r requirements-dev.lock
 	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --editable .
 	@rm -f $(VENV)/.installed-*
 	@touch $@

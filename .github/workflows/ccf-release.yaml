@@ -14,6 +14,23 @@ permissions:
   contents: read
 
 jobs:
+  audit:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@e797f83bcb11b83ae66e0230d6156d7c80228e7c # v6.0.0
+        with:
+          python-version: "3.11"
+      - name: Audit the packages of the image and the plugin
+        run: make audit
+      - name: Report on the packages of the tests and tools too, which users do not install
+        if: ${{ !cancelled() }}
+        continue-on-error: true
+        run: make audit LOCKS=all
+
   scenarios:
     runs-on: ubuntu-24.04
     timeout-minutes: 120

@@ -58,7 +58,8 @@ def client(location: Location, mounted: Path, patience: timedelta) -> StoreClien
     def writer(checksum: str | None) -> S3Store:
         # Only writes have the lock headers, because the library does not sign them in list requests.
         locking: Any = {**http, "default_headers": lock}
-        return S3Store(client_options=locking, **(options | ({"checksum_algorithm": checksum} if checksum else {})))
+        checking: dict[str, Any] = {"checksum_algorithm": checksum} if checksum else {}
+        return S3Store(client_options=locking, **(options | checking))
 
     requests = SignedRequests(connection, url, region, credentials)
     prefix = f"{location.prefix}/" if location.prefix else ""

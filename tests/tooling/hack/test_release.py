@@ -49,8 +49,9 @@ def test_the_manifest_names_the_archive_and_its_digest() -> None:
     assert (platform["sha256"], platform["bin"]) == ("abc", "kubectl-ccf")
 
 
-def test_the_plugin_is_released_with_the_versions_that_it_is_tested_with() -> None:
+@pytest.mark.parametrize("released", ["requirements.lock", "hack/requirements/plugin.lock"])
+def test_packages_are_released_in_the_versions_that_are_tested(released) -> None:
     def pinned(lock: Path) -> set[str]:
         return {line.partition(" ")[0] for line in lock.read_text().splitlines() if "==" in line}
 
-    assert pinned(ROOT / "hack/requirements/plugin.lock") <= pinned(ROOT / "requirements-dev.lock")
+    assert pinned(ROOT / released) <= pinned(ROOT / "requirements-dev.lock")

@@ -25,7 +25,8 @@ def own_location(location: Object, name: str, parent: str | None) -> Object:
     """Return a location in the same storage. It is next to the original's, whose searches include longer prefixes."""
     if SNAPSHOT in location:
         return location
-    own = deepcopy(location) | {"prefix": f"{parent.rstrip('/')}/{name}" if parent else f"{location['prefix']}-{name}"}
+    own = deepcopy(location)
+    own["prefix"] = f"{parent.rstrip('/')}/{name}" if parent else f"{location['prefix']}-{name}"
     is_valid = re.fullmatch(PREFIX_PATTERN, own["prefix"]) and len(own["prefix"]) <= _LONGEST_PREFIX
     if not is_valid or own["prefix"].startswith(f"{location['prefix']}/"):
         fix = f"Set --prefix to a short path outside {location['prefix']}, with letters, digits, '-', '_' and '/'."

@@ -50,7 +50,9 @@ def _add_restores(plan: Plan, original: Original, prefix: str | None) -> None:
         name = f"{inventory.name}-{len(plan.objects)}"
         own = own_location(location, name, prefix)
         manifest = inventory.manifest(kind, name, spec=spec | {"network": inventory.name, "destination": own})
-        restore = {"source": restore_source(own, name)} | ({"archive": {}} if kind == labels.ARCHIVE_KIND else {})
+        restore: Object = {"source": restore_source(own, name)}
+        if kind == labels.ARCHIVE_KIND:
+            restore["archive"] = {}
         plan.objects.append(manifest)
         plan.steps.append(Step(what, f"Write the {what} to {address(own)}", partial(twin.store, manifest)))
         title = f"Delete the twin, and restore the {what}"

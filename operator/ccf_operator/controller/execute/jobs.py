@@ -59,7 +59,8 @@ def _key_of(effect: Effect) -> Hashable:
         return fx.PatchPod, effect.uid
     if isinstance(effect, fx.ApplyRecoveryBudget | fx.RemoveRecoveryBudget):
         return fx.ApplyRecoveryBudget
-    return type(effect), effect.subject
+    kind: type = type(effect)
+    return kind, effect.subject
 
 
 def _order_of(effect: Effect, deleted: Collection[str]) -> Order:

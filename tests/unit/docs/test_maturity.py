@@ -19,6 +19,7 @@ class Feature:
 
     name: str
     maturity: str
+    ccf: str
     pages: frozenset[Path]
 
 
@@ -29,9 +30,9 @@ def features() -> list[Feature]:
 
 
 def parse_row(row: str) -> Feature:
-    name, maturity, *_evidence = (cell.strip() for cell in row.strip("|").split("|"))
+    name, maturity, ccf, *_evidence = (cell.strip() for cell in row.strip("|").split("|"))
     paths = re.findall(r"\]\(([^)#]+)", name)
-    return Feature(name, maturity, frozenset((TABLE_PAGE.parent / path).resolve() for path in paths))
+    return Feature(name, maturity, ccf, frozenset((TABLE_PAGE.parent / path).resolve() for path in paths))
 
 
 def pages_of_experimental_features() -> set[Path]:
@@ -42,8 +43,12 @@ def pages_with_a_notice() -> set[Path]:
     return {page for page in DOCS.rglob("*.md") if NOTICE.search(page.read_text())}
 
 
-def test_every_feature_is_stable_or_experimental() -> None:
-    assert {feature.maturity for feature in features()} == {"Stable", "Experimental"}
+def test_every_feature_is_stable_beta_or_experimental() -> None:
+    assert {feature.maturity for feature in features()} == {"Stable", "Beta", "Experimental"}
+
+
+def test_stable_feature_has_run_with_real_ccf() -> None:
+    assert [feature.name for feature in features() if feature.maturity == "Stable" and feature.ccf != "Real"] == []
 
 
 def test_page_of_an_experimental_feature_says_so_and_links_to_the_table() -> None:

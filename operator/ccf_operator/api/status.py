@@ -18,6 +18,7 @@ from ccf_operator.api.attempt_status import (
     Opening,
     Paused,
     PriorNetwork,
+    SpecTrial,
     Start,
 )
 from ccf_operator.api.base import Internal, Moment, OpenEnum, StatusModel
@@ -416,6 +417,11 @@ class NetworkStatus(StatusModel):
     pending_events: Internal[list[PendingEvent]] = Field(
         default_factory=list, description="Events that may not have been published yet, oldest first."
     )
+
+    @property
+    def tries_stopped_spec(self) -> bool:
+        """Return whether the recovery in progress ignores the failure of the rollout."""
+        return self.attempt is not None and self.attempt.spec_trial is SpecTrial.RUNNING
 
     @property
     def active_fallback(self) -> Fallback | None:

@@ -14,7 +14,6 @@ from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.spec import Retention
 from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
-from ccf_operator.domain.rollout.spec_trial import is_trial_running
 from ccf_operator.domain.volumes.scrub_reasons import MIN_INTERVAL
 from ccf_operator.model import labels
 from histories.cloud.cloud_events import (
@@ -265,7 +264,7 @@ def recovers_with_a_stopped_spec(history, sequence):
     restart_with_memory(history, used[resize.how % 3 :], HOST_MEMORY // 4)
     for event in faults:
         run_for(history, 10 * event.pick, pause=30)
-        history.counts["trial of a stopped spec"] += is_trial_running(history.status)
+        history.counts["trial of a stopped spec"] += history.status.tries_stopped_spec
         apply_cloud_events(history, [event])
     recovers_when_repaired(history, [])
 

@@ -10,7 +10,7 @@ import pytest
 from ccf_operator.api.attempt_status import SpecTrial
 from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.domain import effects as fx
-from ccf_operator.domain.rollout.spec_trial import SCHEDULED_WITHIN
+from ccf_operator.domain.recovery.spec_trial import SCHEDULED_WITHIN
 from histories.cloud.cloud_events import outlast_start_deadlines, restart_with_memory
 from model.governed import opened
 from model.kubernetes_model import HOST_MEMORY

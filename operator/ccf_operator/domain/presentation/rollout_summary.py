@@ -24,12 +24,12 @@ from ccf_operator.domain.presentation.message import (
 )
 from ccf_operator.domain.presentation.processor_advice import advise_on_refused_processor
 from ccf_operator.domain.quorum.node_verdict import has_all_nodes
+from ccf_operator.domain.recovery.spec_trial import SCHEDULED_WITHIN
 from ccf_operator.domain.rollout.failed_nodes import NO_ROOM_AFTER, joiner_without_room
 from ccf_operator.domain.rollout.failures import awaits_permission, failure_of_spec
 from ccf_operator.domain.rollout.host_data import application_file, is_virtual, probed_host_data
 from ccf_operator.domain.rollout.join_policy import awaits_host_data
 from ccf_operator.domain.rollout.progress import describe_revisions
-from ccf_operator.domain.rollout.spec_trial import SCHEDULED_WITHIN
 from ccf_operator.domain.sentences import join_sentences
 
 

@@ -43,7 +43,6 @@ from ccf_operator.domain.rollout.fallback_failures import (
     image_failure,
     settings_failure,
 )
-from ccf_operator.domain.rollout.spec_trial import is_trial_running
 from ccf_operator.domain.rollout.tried_revisions import (
     has_spec_image_joined,
     has_untried_sidecar,
@@ -284,7 +283,7 @@ def _objection(context: ReadOnlyContext) -> _Objection:
 
 def _rollout_failure(context: ReadOnlyContext) -> RolloutFailure | None:
     """Return the failure that keeps new nodes from using the spec's revision."""
-    return None if is_trial_running(context.status) else failure_of_spec(context)
+    return None if context.status.tries_stopped_spec else failure_of_spec(context)
 
 
 def _refusal(context: ReadOnlyContext) -> Refused | None:

@@ -1,4 +1,4 @@
-"""Steps that let a recovery try the spec of a stopped rollout. `rollout/spec_trial.py` decides when."""
+"""Steps that let a recovery try the spec of a stopped rollout. `recovery/spec_trial.py` decides when."""
 
 from __future__ import annotations
 
@@ -7,9 +7,8 @@ from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.rollout_status import FallbackReason, RolloutPhase
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.pending_events import Event
-from ccf_operator.domain.rollout.spec_trial import (
+from ccf_operator.domain.recovery.spec_trial import (
     has_trial_succeeded,
-    is_trial_running,
     updated_trial,
     without_room_since,
 )
@@ -28,7 +27,7 @@ def update_spec_trial(draft: Draft) -> None:
         return
     attempt.without_room_since = without_room_since(draft)
     if attempt.winner is not None:
-        if is_trial_running(draft.status):
+        if draft.status.tries_stopped_spec:
             _conclude(draft)
         return
     trial = updated_trial(draft)

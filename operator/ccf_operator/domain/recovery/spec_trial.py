@@ -12,7 +12,6 @@ from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import Candidate, CandidateResult, SpecTrial
 from ccf_operator.api.rollout_status import FallbackFailure
-from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.machines import accepts_pods
 from ccf_operator.domain.recovery.candidates import is_unschedulable, refusal_of_node
@@ -24,11 +23,6 @@ from ccf_operator.domain.volumes.attachment import other_hosts
 
 SCHEDULED_WITHIN = timedelta(minutes=2)
 """How long a candidate may fit on no Kubernetes node before the operator tries the other revision."""
-
-
-def is_trial_running(status: NetworkStatus) -> bool:
-    """Return whether the recovery in progress ignores the failure of the rollout."""
-    return status.attempt is not None and status.attempt.spec_trial is SpecTrial.RUNNING
 
 
 def without_room_since(context: ReadOnlyContext) -> datetime | None:

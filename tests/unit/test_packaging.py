@@ -72,9 +72,9 @@ def test_plugin_distribution_requires_exactly_the_imported_libraries():
     assert required - set(imported) == {"tzdata"}  # zoneinfo imports it
 
 
-def requirements_on(system, machine):
+def requirements_on(system, machine, requirements=REQUIRED):
     platform = {"sys_platform": system, "platform_machine": machine}
-    return [item for item in REQUIRED if item.marker is None or item.marker.evaluate(platform)]
+    return [item for item in requirements if item.marker is None or item.marker.evaluate(platform)]
 
 
 @pytest.mark.parametrize(
@@ -100,9 +100,13 @@ def test_cli_extra_includes_the_requirements_of_the_plugin_distribution():
     assert PLUGIN["project"]["requires-python"] == FULL["project"]["requires-python"]
 
 
-def test_release_lock_satisfies_the_plugin_distribution():
-    pinned = dict(re.findall(r"^(\S+)==(\S+)", (ROOT / "hack/requirements/plugin.lock").read_text(), re.MULTILINE))
-    assert [one for one in REQUIRED if one.name not in pinned or pinned[one.name] not in one.specifier] == []
+@pytest.mark.parametrize(("system", "machine"), [("linux", "x86_64"), ("darwin", "x86_64"), ("win32", "AMD64")])
+def test_release_lock_satisfies_the_plugin_distribution(system, machine):
+    lines = re.findall(r"^(\S+==.*) \\$", (ROOT / "hack/requirements/plugin.lock").read_text(), re.MULTILINE)
+    locked = requirements_on(system, machine, map(Requirement, lines))
+    pinned = {one.name: str(one.specifier).removeprefix("==") for one in locked}
+    required = requirements_on(system, machine)
+    assert [one for one in required if one.name not in pinned or pinned[one.name] not in one.specifier] == []
 
 
 def test_both_distributions_install_the_same_files():

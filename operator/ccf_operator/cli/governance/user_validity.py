@@ -19,6 +19,9 @@ _NOTICE = timedelta(days=30)
 _KEY_TYPES = (PublicKeyAlgorithmOID.EC_PUBLIC_KEY, PublicKeyAlgorithmOID.RSAES_PKCS1_v1_5)
 _UNSUPPORTED = "CCF does not support this type of user key."
 _REFUSED = "so 'call' and other TLS clients may refuse it."
+_UNUSUAL = f"The user's certificate has an unusual algorithm or key encoding, {_REFUSED}"
+_EXPLICIT_CURVE = bytes.fromhex("06072a8648ce3d0201 30")
+"""In DER, the OID of an EC public key and the start of its curve's parameters. A named curve is another OID instead."""
 
 
 def certificate_warnings(pem: str, now: datetime) -> Iterator[str]:
@@ -31,6 +34,9 @@ def certificate_warnings(pem: str, now: datetime) -> Iterator[str]:
     if _has_unsupported_key(certificate):
         yield _UNSUPPORTED
         return
+    if _EXPLICIT_CURVE in certificate.tbs_certificate_bytes:  # Newer releases of `cryptography` accept such a key.
+        yield _UNUSUAL
+        return
     try:
         key = certificate.public_key()
         if isinstance(key, rsa.RSAPublicKey) and key.key_size < 2048:
@@ -40,7 +46,7 @@ def certificate_warnings(pem: str, now: datetime) -> Iterator[str]:
         if digest is not None and digest.name not in ("sha224", "sha256", "sha384", "sha512"):
             yield f"The user's certificate is not signed with SHA-2, {_REFUSED}"
     except (UnsupportedAlgorithm, ValueError):
-        yield f"The user's certificate has an unusual algorithm or key encoding, {_REFUSED}"
+        yield _UNUSUAL
 
 
 def refuse_unusable(pem: str) -> str:

@@ -73,6 +73,12 @@ SITUATIONS = (replacement, recovery, awaiting_members, rollout, creation, steady
 FAULT = st.tuples(st.integers(-1, 5), st.sampled_from(ENDPOINTS), st.sampled_from((*FAULTS, None)))
 
 
+def recovers_unread_configuration(history):
+    """Return whether faults hid the configuration of an earlier attempt's service, which a proof needs."""
+    attempt = history.status.attempt
+    return attempt is not None and attempt.base_attempt is not None and attempt.configuration_seqno == 0
+
+
 def finish(history):
     """Check that the network is healthy or reports a fault, and that it becomes healthy once the faults are removed."""
     history.run_to_completion(rounds=6)
@@ -83,7 +89,7 @@ def finish(history):
     history.check_no_silent_stall()
     history.faults.clear()
     history.run_to_completion()
-    if history.needs_approval():
+    if history.needs_approval() or recovers_unread_configuration(history):
         history.run_to_completion(decides=True)
     assert_healthy_without_loss(history)
     assert not history.status.unexpected_answers
@@ -105,6 +111,14 @@ def test_faulty_endpoints_break_no_rule_and_cause_no_silent_stall(situation, nod
         if situation is not creation:  # Events kill nodes, and a service that was never open cannot be recovered.
             apply_events(history, sequence)
     finish(history)
+
+
+def test_service_that_opened_while_its_consensus_was_unreadable_is_recovered_with_an_approval():
+    history = replacement(1, governed=False)
+    history.inject(Fault(EVERY_NODE, "/node/consensus", NOT_READY))
+    history.reconcile()
+    finish(history)
+    assert history.status.history[0].approval is not None
 
 
 @pytest.mark.parametrize("endpoint", POLLED)

@@ -78,9 +78,11 @@ _PRELUDE = r"""
   const toBinary = (buffer) => atob(new Uint8Array(buffer).toBase64());
   const fromBinary = (text) => Uint8Array.fromBase64(btoa(text)).buffer;
   const decode = (binary) => decodeURIComponent(escape(binary));
+  // A script can catch this error in CCF. It cannot catch an instance of this engine's own InternalError.
+  const internalError = (message) => Object.assign(new Error(message), { name: "InternalError" });
   const call = (name, ...args) => {
     const answer = JSON.parse(host(name, JSON.stringify(args)));
-    if (answer.type !== undefined) throw new (answer.type === "TypeError" ? TypeError : InternalError)(answer.error);
+    if (answer.type !== undefined) throw (answer.type === "TypeError" ? TypeError : internalError)(answer.error);
     return answer.value;
   };
   const buffer = (value, what) => {
@@ -150,7 +152,7 @@ _PRELUDE = r"""
       ccf.refreshAppBytecodeCache = () => void call("refreshAppBytecodeCache");
       ccf.node = {
         transitionServiceToOpen: (previous, next) => {
-          if (next === undefined) throw new InternalError("Proposal requires a service identity");
+          if (next === undefined) throw internalError("Proposal requires a service identity");
           call("transitionServiceToOpen", optional(previous), bufToStr(next));
         },
       };

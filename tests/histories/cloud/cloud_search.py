@@ -225,16 +225,20 @@ def outlives_unschedulable_spec(history, sequence):
     *events, disaster = sequence
     history.cluster.add_host("b")
     apply_cloud_events(history, events)
-    for _ in range(12):
-        outlast_start_deadlines(history, 1)
-        if _has_stopped_with_all_nodes(history):
-            break
-    assert _has_stopped_with_all_nodes(history), history.status.message
+    _wait_until_stopped(history)
     apply_cloud_events(history, [disaster])
     assert_reopens_unattended(history)
     repair(history)
     assert history.is_healthy(), history.status.message
     history.check_nothing_is_lost()
+
+
+def _wait_until_stopped(history):
+    for _ in range(20):
+        outlast_start_deadlines(history, 1)
+        if _has_stopped_with_all_nodes(history):
+            return
+    raise AssertionError(history.status.message)
 
 
 def _has_stopped_with_all_nodes(history):
@@ -259,13 +263,13 @@ def recovers_with_a_stopped_spec(history, sequence):
     for machine in history.cluster.machines.values():
         machine.tainted = machine.name not in used
     history.request_memory(str(HOST_MEMORY // 8))
-    outlast_start_deadlines(history, 4)
+    _wait_until_stopped(history)
     apply_cloud_events(history, [Event("crash", resize.pick)])
     restart_with_memory(history, used[resize.how % 3 :], HOST_MEMORY // 4)
     for event in faults:
-        run_for(history, 10 * event.pick, pause=30)
-        history.counts["trial of a stopped spec"] += history.status.tries_stopped_spec
+        run_for(history, 90 + 5 * event.pick, pause=30)
         apply_cloud_events(history, [event])
+    history.counts["trial of a stopped spec"] += any(status.tries_stopped_spec for status in history.statuses)
     recovers_when_repaired(history, [])
 
 

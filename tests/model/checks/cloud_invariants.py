@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.reasons import Reason
-from model.ccf_model import RECOVERING, Generation, status_of
+from model.ccf_model import RECOVERING, Generation, majority_of, status_of
 from model.history import History
 from model.kubernetes_model import Violation
 
@@ -58,6 +58,10 @@ def _is_vote_due(history: History) -> bool:
         return False
     visible = {pod.name for pod in history.processes() if history.responds_to_operator(pod) and not pod.deleting}
     caught_up = visible & {process.pod for process in history.ccf.group(leader) if process.log == leader.log}
+    # A joiner that receives no entries can keep an intermediate configuration from committing, and so prevent a vote.
+    receiving = {process.node_id for process in history.ccf.group(leader) if process.gets >= len(leader.log)}
+    if not all(majority_of(nodes, receiving) for _, nodes in leader.active()):
+        return False
     return leader.pod in caught_up and len(caught_up) > history.spec.nodes // 2
 
 

@@ -141,34 +141,47 @@ def _plan_for_failed_node(
 def _plan_for_working_nodes(
     context: ReadOnlyContext, observed: ServiceView, rollout: RolloutStatus, left: NodesLeft
 ) -> RolloutPlan:
-    old, trusted = left.old, observed.trusted
-    if rollout.failure is not None:
-        new = [r for r in context.status.live_nodes() if r.node_id in trusted and r not in old]
-        old = nodes_to_replace(context, observed, rolls_back=True) if left.goes_back else []
-        if not old or _describe_failed_rollback(context) is not None:
-            return RolloutPlan(0, _ids(new), in_progress=True)
+    """Return the plan that continues the rollout, or that rolls it back or stops it after a failure."""
+    if rollout.failure is None:
+        return _plan_to_replace(context, observed, left.old)
+    failed = nodes_to_replace(context, observed, rolls_back=True) if left.goes_back else []
+    if failed and _describe_failed_rollback(context) is None:
+        return _plan_to_replace(context, observed, failed)
+    new = [r for r in context.status.live_nodes() if r.node_id in observed.trusted and r not in left.old]
+    return RolloutPlan(0, _ids(new), in_progress=True)
+
+
+def _plan_to_replace(context: ReadOnlyContext, observed: ServiceView, old: Sequence[NodeRecord]) -> RolloutPlan:
+    """Return the plan that replaces the `old` nodes, one at a time."""
     unhealthy = frozenset(record.name for record in old if is_unhealthy_for_long(context, record))
     ids = _ids([*old, *_in_pending_pods(context)])
     outgoing = outgoing_nodes(context, observed, old)
-    may_leave, hold = old, hold_for_clients(context, trusted)
-    if hold is not None:
-        may_leave = [record for record in old if is_unneeded_by_clients(context, record)]
+    hold = hold_for_clients(context, observed.trusted)
+    may_leave = [record for record in old if hold is None or is_unneeded_by_clients(context, record)]
     may_begin = bool(may_leave) and not context.spec.rollout.paused and _blocker(context, observed) is None
     surge = int(may_begin or _has_surge_node(context, observed))
     if context.spec.rollout.paused:
         return RolloutPlan(surge, ids, in_progress=True, unhealthy=unhealthy, outgoing=outgoing)
+
+    leaving = _preferred_by_placement(context, observed, outgoing, may_leave)
+    if hold is not None and not leaving:
+        leaving = may_leave  # A node without clients leaves even if placement prefers another.
+    if (pending := pending_surge_node(context, observed.trusted, old)) is not None:
+        leaving = [record for record in leaving if is_expendable(context, record)]
+        hold = hold_for_pod(context, pending)
+
     unverified = _ids(unverified_new_nodes(context))
     joined = _caught_up(context).difference(unverified)
-    best = best_to_replace(context, trusted, outgoing)
-    leaving = may_leave
-    if best != outgoing.candidates:
-        leaving = [record for record in may_leave if record.name in best]
-    if hold is not None:
-        leaving = leaving or may_leave  # A node without clients leaves even if placement prefers another.
-    if (pending := pending_surge_node(context, trusted, old)) is not None:
-        leaving, hold = [record for record in leaving if is_expendable(context, record)], hold_for_pod(context, pending)
     replacement = Replacement(_ids(leaving), joined, _joins_through(context.status.nodes))
     return RolloutPlan(surge, (*unverified, *ids), True, replacement, unhealthy, outgoing, None if leaving else hold)
+
+
+def _preferred_by_placement(
+    context: ReadOnlyContext, observed: ServiceView, outgoing: Outgoing, records: list[NodeRecord]
+) -> list[NodeRecord]:
+    """Return the nodes among `records` that placement wants to leave next, or all if it has no preference."""
+    best = best_to_replace(context, observed.trusted, outgoing)
+    return records if best == outgoing.candidates else [record for record in records if record.name in best]
 
 
 def _caught_up(context: ReadOnlyContext) -> frozenset[str]:

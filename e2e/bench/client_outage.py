@@ -18,10 +18,13 @@ from pathlib import Path
 sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
 from ccf_operator.api.pod_settings import Spread
+from e2e.bench import timeline
 from e2e.bench.earlier_operator import alternating_runs, earlier_operator
 from e2e.bench.filled_network import new_network, report
+from e2e.bench.recorder import KINDS, Recorder
 from e2e.cluster.layout import CLOUD_SHAPE, SMALL_CLOUD_SHAPE
 from e2e.harness import client_events
+from e2e.harness.agents import Agent
 from e2e.harness.attachments import recording_detaches
 from e2e.harness.environment import Environment
 from e2e.harness.example_clients import Application, Connections, running_application
@@ -86,17 +89,22 @@ def _measure_run(environment: Environment, options: argparse.Namespace, title: s
         network = _open(unused.setting, options)
         network.write()
         changes = {"oldServiceDownFor": options.wait} if options.wait else {}
-        stack.enter_context(running_agents(network, **documented_settings(network) | changes))
+        agents = stack.enter_context(running_agents(network, **documented_settings(network) | changes))
         applications = [stack.enter_context(running_application(network, one)) for one in Connections]
+        watched = (*KINDS, "endpointslices") if options.timeline else ()
+        recorder = stack.enter_context(Recorder(network.kubectl, watched))
         for event in options.events:
             yield f"{title}, {event}:"
             _wait_until_quiet(network, applications[0])
+            began = time.monotonic()
             if options.disks == "local":
                 yield from _measure_event(network, applications, event)
-                continue
-            with recording_detaches(network.kubectl) as detached:
-                yield from _measure_event(network, applications, event)
-            yield f"  disks detached: {_tally(sorted(f'{one.claim} from {one.host}' for one in detached))}"
+            else:
+                with recording_detaches(network.kubectl) as detached:
+                    yield from _measure_event(network, applications, event)
+                yield f"  disks detached: {_tally(sorted(f'{one.claim} from {one.host}' for one in detached))}"
+            if options.timeline:
+                yield _timeline(recorder, agents, applications, began)
         network.client.committed += [entry for one in applications for entry in one.committed()]
         if missing := network.missing():
             raise RuntimeError(f"committed before, missing now: {missing}")
@@ -116,6 +124,15 @@ def _measure_event(network: Network, applications: Sequence[Application], event:
         )
     if notes:
         yield "  " + ", ".join(f"{what} {seconds:.1f} s" for what, seconds in notes.items())
+
+
+def _timeline(recorder: Recorder, agents: Sequence[Agent], applications: Sequence[Application], zero: float) -> str:
+    entries, epoch = list(timeline.changes(recorder.events)), time.time() - time.monotonic()
+    for agent in agents:
+        entries += timeline.audited(agent.member.name, agent.audit(), epoch)
+    for application in applications:
+        entries += timeline.written(application, epoch)
+    return timeline.text(entries, zero)
 
 
 def _tally(results: Sequence[str]) -> str:
@@ -139,6 +156,7 @@ if __name__ == "__main__":
     parser.add_argument("--wait", help="the agents' oldServiceDownFor, such as 2m (default: the manual's)")
     parser.add_argument("--disks", choices=("local", "zonal"), default="local", help="zonal disks come with six hosts")
     parser.add_argument("--small-hosts", action="store_true", help="use init's requests, on hosts that fit one node")
+    parser.add_argument("--timeline", action="store_true", help="list what happened during each event, in order")
     given = parser.parse_args()
     if given.small_hosts and given.disks != "zonal":
         parser.error("--small-hosts requires --disks zonal")

@@ -19,6 +19,8 @@ class Autoscaler:
 
     follows_preferences: bool
     """Whether it treats the most preferred zones of a pod as required. Otherwise it reads only the required terms."""
+    ignores_named_hosts: bool = False
+    """Whether it adds no host for a pod that prefers one by name, like Karpenter before 1.5."""
     zones: str = "abc"
     sold_out: set[str] = field(default_factory=set)
     """The zones in which the cloud has no VMs left."""
@@ -40,6 +42,8 @@ class Autoscaler:
                 cluster.remove_host(host)
 
     def _zones_for(self, cluster, pod):
+        if self.ignores_named_hosts and pod.record.preferred_host is not None:
+            return []
         zones = [zone for zone in self.zones if zone not in self.sold_out and cluster.fits_new_host(pod, zone)]
         if self.follows_preferences and (preferred := cluster.preferred_zones(pod)):
             is_bound = pod.volume in cluster.claims and cluster.claims[pod.volume].machine is not None

@@ -32,6 +32,8 @@ UNSYNCED = 2
 _REPLICATED = 3
 """How many of the newest committed entries a joiner gets from CCF, because they follow the last snapshot."""
 _PHASE_DELAY = timedelta(seconds=1)
+_QUEUE_FLUSH = timedelta(minutes=5)
+"""After this time, the scheduler retries a pod even if no event suggests that it can run now."""
 _LONGEST_COPY = timedelta(minutes=2)
 
 
@@ -93,6 +95,8 @@ class CloudKubernetes(ZonedKubernetes):
         self._helper_starts: dict[str, datetime] = {}
         self._terminated_at: dict[str, datetime] = {}
         """When the termination of each pod was reported, by UID."""
+        self._next_try_at: dict[str, datetime] = {}
+        """When the scheduler looks at each of these pods again, by UID."""
         self._now = None
 
     # Hosts
@@ -160,6 +164,8 @@ class CloudKubernetes(ZonedKubernetes):
             return
         if claim.storage_class not in STORAGE_CLASSES:
             return
+        if self._is_left_in_queue(pod, claim):
+            return
         terms = self._terms[pod.uid]
         load = Counter(other.machine for other in self.pods.values() if self._occupies_host(other))
         feasible = [
@@ -172,6 +178,13 @@ class CloudKubernetes(ZonedKubernetes):
             pod.machine = min(best, key=lambda host: (load[host], -self._pods_in_zone(host)))
             claim.machine = claim.machine or pod.machine
             claim.affinity = ({self.key: frozenset({self.zone(pod.machine)})},)
+
+    def _is_left_in_queue(self, pod, claim):
+        """The scheduler retries a pod when another one frees resources, but not when it stops attracting the pod."""
+        required = self._hosts_required_by_affinity(pod)
+        if required and required.isdisjoint(self._hosts_for(claim)):
+            self._next_try_at.setdefault(pod.uid, self._now + _QUEUE_FLUSH)
+        return self._now < self._next_try_at.get(pod.uid, self._now)
 
     def _occupies_host(self, pod):
         """A kubelet reports the termination of CCF before it makes the pod's phase final."""

@@ -97,6 +97,8 @@ class ZonedKubernetes(Kubernetes):
         apart = self._anti_affinity(pod).get(REQUIRED, ())
         if any(self._count(term, machine, terminating=True) for term in apart):
             return False
+        if (hosts := self._hosts_required_by_affinity(pod)) is not None and machine not in hosts:
+            return False
         for term in terms["topologySpreadConstraints"]:
             if term["whenUnsatisfiable"] == "DoNotSchedule":
                 counts = {
@@ -106,6 +108,15 @@ class ZonedKubernetes(Kubernetes):
                 if counts[machine] + own - min(counts.values()) > term["maxSkew"]:
                     return False
         return True
+
+    def _hosts_required_by_affinity(self, pod):
+        """Return None if any host will do. That is so for a pod that is the only one to match its own term."""
+        for term in self._terms[pod.uid]["affinity"].get("podAffinity", {}).get(REQUIRED, ()):
+            existing = (one.name for one in self.machines.values() if one.exists)
+            hosts = {host for host in existing if self._count(term, host, terminating=True)}
+            if hosts or not _matches(term["labelSelector"], pod.labels):
+                return hosts
+        return None
 
     def _best_hosts(self, pod, feasible):
         """Return the hosts with the highest score.

@@ -15,6 +15,7 @@ from ccf_operator.model.labels import Role
 from ccf_operator.model.names import NetworkRef
 
 _PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
+_REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 
 _COUNTED_ROLES = [Role.NODE.value, Role.WINNER.value]
 """The roles that are spread. Candidates and helper pods are temporary, and must run where their volumes are."""
@@ -23,7 +24,7 @@ _COUNTED_ROLES = [Role.NODE.value, Role.WINNER.value]
 def scheduling_terms(network: NetworkRef, pods: Pods, record: NodeRecord) -> dict[str, Any]:
     """Return the `affinity` and `topologySpreadConstraints` of a node's pod.
 
-    No term blocks a candidate, because it must run where its volume is. The topology spread constraints also do not
+    No spread blocks a candidate, because it must run where its volume is. The topology spread constraints also do not
     block a joiner that the operator has placed for a recovery, because a zone may be down.
     """
     placement, is_candidate = record.placement or Placement(), record.command is Command.RECOVER
@@ -31,6 +32,7 @@ def scheduling_terms(network: NetworkRef, pods: Pods, record: NodeRecord) -> dic
     staying = _nodes(network, placement.uncounted)
     affinity = {
         "podAntiAffinity": _anti_affinity(network, pods, record, staying),
+        "podAffinity": _with_previous_pod(network, record) if record.preferred_host is not None else {},
         "nodeAffinity": _node_affinity(record.preferred_host, placement),
     }
     return {
@@ -51,6 +53,21 @@ def _anti_affinity(network: NetworkRef, pods: Pods, record: NodeRecord, staying:
     if record.command is not Command.RECOVER and pods.host_spread is Spread.REQUIRED:
         return _exclusive_hosts(_nodes(network))
     return _separate_hosts(_on_other_volumes(_nodes(network), record.volume), _on_other_volumes(staying, record.volume))
+
+
+def _with_previous_pod(network: NetworkRef, record: NodeRecord) -> dict[str, Any]:
+    """Return the term that keeps a pod off all other hosts until the previous pod on its volume has freed its own.
+
+    The scheduler counts the requests of the previous pod until its phase is final, and would otherwise move the disk
+    away from a full host. The term also selects the new pod, and Kubernetes ignores a term that only the pod itself
+    matches. Unlike a required node affinity, it therefore never hinders an autoscaler once the previous pod has ended.
+    """
+    generations = [str(record.generation - 1), str(record.generation)]
+    selector = {
+        "matchLabels": {**labels.network_labels(network), labels.VOLUME: record.volume},
+        "matchExpressions": [{"key": labels.GENERATION, "operator": "In", "values": generations}],
+    }
+    return {_REQUIRED: [{"topologyKey": labels.HOSTNAME, "labelSelector": selector}]}
 
 
 def _node_affinity(preferred_host: str | None, placement: Placement) -> dict[str, Any]:
@@ -91,7 +108,7 @@ def _prefer(weight: int, zones: Sequence[str]) -> dict[str, Any]:
 
 def _exclusive_hosts(all_pods: dict[str, Any]) -> dict[str, Any]:
     term = {"topologyKey": labels.HOSTNAME, "labelSelector": all_pods}
-    return {"requiredDuringSchedulingIgnoredDuringExecution": [term]}
+    return {_REQUIRED: [term]}
 
 
 def _separate_hosts(all_pods: dict[str, Any], staying_pods: dict[str, Any]) -> dict[str, Any]:

@@ -60,6 +60,27 @@ def _change_capacity(history, pick, how):
     history.cluster.pods_per_host = 1 + how % 3
 
 
+def _lose_awaited_host(history, pick, how):
+    """Within the next reconciles, the host for which a pod waits is taken by another workload, cordoned or deleted."""
+    cluster = history.cluster
+    for _ in range(pick):
+        history.reconcile()
+        waiting = (pod for pod in cluster.pods.values() if pod.machine is None and not pod.deleting)
+        if hosts := [pod.record.preferred_host for pod in waiting if pod.record.preferred_host in cluster.hosts()]:
+            break
+    else:
+        return
+    host = hosts[pick % len(hosts)]
+    history.counts["lost an awaited host"] += 1
+    cluster.add_host(cluster.zone(host))
+    if how % 3 == 0:
+        cluster.full.add(host)
+    elif how % 3 == 1:
+        cluster.machines[host].cordoned = True
+    else:
+        cluster.remove_host(host, unsynced=UNSYNCED)
+
+
 def _start_scrubs(history, pick, how):
     """A day passes, and the operator starts the scrubs that are due."""
     history.pass_time(DAY)
@@ -310,6 +331,7 @@ _HANDLERS = {
     **CLOUD,
     **ON_DEMAND,
     "late primary after power cut": _outlive_power_cut,
+    "lose awaited host": _lose_awaited_host,
     "approved loss": _approve_loss,
     "failing candidates": _fail_candidates,
     "unschedulable spec": _request_too_much_memory,

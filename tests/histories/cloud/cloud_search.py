@@ -14,6 +14,7 @@ from ccf_operator.api.attempt_status import AttemptPhase, SpecTrial
 from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.spec import Retention
 from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
+from ccf_operator.domain.nodes.preferred_hosts import HOST_WAIT
 from ccf_operator.domain.recovery.candidates import EXHAUSTED_DELAY
 from ccf_operator.domain.volumes.scrub_reasons import MIN_INTERVAL
 from ccf_operator.model import labels
@@ -141,6 +142,23 @@ def recovers_unattended(history, sequence):
     apply_cloud_events(history, [Event("day")] * (disaster.how > 3))
     apply_cloud_events(history, [disaster, *[Event("crash")] * (disaster.kind in _HOST_FAILURES)])
     assert_reopens_unattended(history)
+
+
+def recovers_on_full_hosts(history, sequence):
+    """Each host has room for one node. A disk moves only if its host is lost while its next pod waits for the room."""
+    cluster = history.cluster
+    for zone in "abc":
+        cluster.add_host(zone)
+    cluster.pods_per_host, moves = 1, cluster.moves
+    apply_cloud_events(history, sequence)
+    if not history.counts["lost an awaited host"]:
+        assert_reopens_unattended(history)
+        assert cluster.moves == moves
+        return
+    run_for(history, HOST_WAIT.total_seconds() + 5, pause=1)
+    waiting = [pod for pod in cluster.pods.values() if pod.machine is None and not pod.deleting]
+    assert [pod.name for pod in waiting if history.now - pod.created_at > HOST_WAIT + timedelta(seconds=3)] == []
+    recovers_when_repaired(history, [])
 
 
 def recovers_when_repaired(history, sequence):
@@ -339,6 +357,11 @@ KINDS = {
         *_random_events(random, random.randrange(5), _MAINTENANCE, _AGEING),
         Event("many writes"),
         *_random_events(random, 1, _HOST_FAILURES, (*_QUORUM_LOSSES, "late primary after power cut")),
+    ],
+    recovers_on_full_hosts: lambda random: [
+        *_random_events(random, random.randrange(3), ("write", "many writes")),
+        *_random_events(random, 1, ["crash"]),
+        *_random_events(random, random.randrange(3), ["lose awaited host"], ("pass", "wait for disks")),
     ],
     recovers_when_repaired: lambda random: _around(random, _QUORUM_LOSSES, HARMLESS),
     loses_only_what_was_approved: _with_data_loss,

@@ -6,11 +6,15 @@ from datetime import timedelta
 
 import pytest
 
+from ccf_operator.api.attempt_status import CandidateResult
+from ccf_operator.api.node_status import Command
 from ccf_operator.api.reasons import Reason
+from ccf_operator.domain.nodes.preferred_hosts import HOST_WAIT
 from histories.cloud.cloud_events import change_pod_settings
 from histories.cloud.cloud_search import assert_reopens_unattended
+from model.autoscaler import Autoscaler
 from model.cloud import production_network, time_until_winner
-from model.steps.scenarios import names
+from model.steps.scenarios import names, reconcile_until
 from model.steps.volumes import lose_host, run_for
 
 SPARE_HOST_IN_EACH_ZONE = "abcabc"
@@ -32,9 +36,11 @@ def recover(history):
     assert history.is_healthy(), history.status.message
 
 
+@pytest.mark.parametrize("pods_per_host", [1, 3])
 @pytest.mark.parametrize("host_spread", ["Required", "Preferred"])
-def test_no_disk_moves_when_a_majority_crashes_on_healthy_hosts(host_spread):
+def test_no_disk_moves_when_a_majority_crashes_on_healthy_hosts(host_spread, pods_per_host):
     history = production_network(SPARE_HOST_IN_EACH_ZONE)
+    history.cluster.pods_per_host = pods_per_host
     change_pod_settings(history, hostSpread=host_spread)
     history.run_to_completion()
     before, history.cluster.moves = hosts_of_volumes(history), 0
@@ -93,3 +99,73 @@ def test_disk_moves_once_if_its_host_cannot_run_the_pod(fault):
     assert pod.machine not in after.values()
     assert {volume for volume in before if before[volume] != after.get(volume)} == {pod.volume}
     assert history.cluster.moves <= 1
+
+
+def taint(history, host):
+    history.cluster.machines[host].tainted = True
+
+
+def waiting_pods(history, command):
+    pods = history.cluster.pods.values()
+    return [pod for pod in pods if pod.record.command is command and pod.machine is None and not pod.deleting]
+
+
+@pytest.mark.parametrize("command", [Command.RECOVER, Command.JOIN])
+@pytest.mark.parametrize("fault", [make_full, cordon, taint])
+def test_pod_runs_elsewhere_within_seconds_if_it_loses_its_full_host(fault, command):
+    history = production_network(SPARE_HOST_IN_EACH_ZONE)
+    history.cluster.pods_per_host = 1
+    hosts = history.trusted_machines()
+    crash_majority(history)
+    reconcile_until(history, lambda: waiting_pods(history, command))
+    fault(history, waiting_pods(history, command)[0].record.preferred_host)
+
+    def runs_elsewhere():
+        pods = (pod for pod in history.cluster.pods.values() if pod.record.command is command and pod.record.attempt)
+        return any(pod.machine not in (None, *hosts) for pod in pods)
+
+    began = history.now
+    reconcile_until(history, runs_elsewhere)
+    assert history.now - began <= HOST_WAIT + timedelta(seconds=4)
+    assert history.status.join_failures is None
+    assert {candidate.tries for candidate in history.status.attempt.candidates} == {0}
+    assert CandidateResult.UNREACHABLE not in {
+        candidate.result for status in history.statuses if status.attempt for candidate in status.attempt.candidates
+    }
+    run_for(history, 120, 1, lambda: history.status.reason == Reason.ACCEPT_SERVICE)
+    recover(history)
+
+
+def test_cordoned_host_is_not_waited_for():
+    history = production_network(SPARE_HOST_IN_EACH_ZONE)
+    pod = history.cluster.pods[names(history)[0]]
+    cordon(history, pod.machine)
+    crash_majority(history)
+    reconcile_until(history, lambda: history.status.attempt)
+    preferred = {it.volume: it.preferred_host for it in history.status.nodes if it.command is Command.RECOVER}
+    assert preferred.pop(pod.volume) is None
+    assert any(preferred.values())
+
+
+@pytest.mark.parametrize("ignores_named_hosts", [False, True])
+def test_autoscaler_adds_a_host_if_another_workload_takes_the_room(ignores_named_hosts):
+    history = production_network("abc")
+    history.cluster.pods_per_host = 1
+    history.cluster.autoscaler = Autoscaler(follows_preferences=True, ignores_named_hosts=ignores_named_hosts)
+    hosts = history.trusted_machines()
+    crash_majority(history)
+    for host in hosts:
+        make_full(history, host)
+    run_for(history, 300, 1, lambda: history.status.reason == Reason.ACCEPT_SERVICE)
+    recover(history)
+    assert set(history.trusted_machines()).isdisjoint(hosts)
+
+
+def test_pod_without_any_host_is_replaced_only_once():
+    history = production_network("abc")
+    for host in history.cluster.hosts():
+        make_full(history, host)
+    crash_majority(history)
+    first = history.status.counters.next_node
+    run_for(history, 120, 1)
+    assert history.status.counters.next_node - first == 2 * 3

@@ -36,6 +36,7 @@ from ccf_operator.domain.nodes.pod_progress import (
     has_waited_too_long,
     may_have_started,
 )
+from ccf_operator.domain.nodes.preferred_hosts import why_host_is_given_up
 from ccf_operator.domain.nodes.published_names import awaits_record_since
 from ccf_operator.domain.nodes.termination import (
     describe_ccf_failure,
@@ -111,6 +112,8 @@ class JoinerState(Enum):
     """The joiner has not started, and it no longer matches the spec."""
     RUNNING = auto()
     """The joiner is running, or there is no evidence that it is not."""
+    HOST_GIVEN_UP = auto()
+    """The pod was not scheduled on the host that has its disk. The next joiner on the volume may run anywhere."""
     INTERRUPTED = auto()
     """The pod will never start on its Kubernetes node (see `futile_starts`). Its volume is not the cause."""
     NO_SPREAD_PLACE = auto()
@@ -183,6 +186,7 @@ CONSEQUENCES: Mapping[JoinerState, Consequence] = {
     JoinerState.HELD_AND_OUTDATED: Consequence(StopReason.NOT_NEEDED),
     JoinerState.OUTDATED: Consequence(StopReason.REPLACED, stop_without_primary=StopReason.REPLACED),
     JoinerState.RUNNING: _NO_ACTION,
+    JoinerState.HOST_GIVEN_UP: Consequence(StopReason.REPLACED),
     JoinerState.INTERRUPTED: Consequence(StopReason.NOT_STARTED, "{why}", stop_without_primary=StopReason.NOT_STARTED),
     JoinerState.NO_SPREAD_PLACE: Consequence(StopReason.REPLACED),
     JoinerState.BETTER_VOLUME: Consequence(StopReason.REPLACED),
@@ -273,6 +277,8 @@ def _judge_abandoned(
 
 def _judge_unstarted(context: ReadOnlyContext, record: NodeRecord) -> tuple[JoinerState, str]:
     pod = context.pod(record)
+    if (why := why_host_is_given_up(context, record)) is not None:
+        return JoinerState.HOST_GIVEN_UP, why
     if record.move_deadline is not None and record.state is PodState.UNSCHEDULED:
         return JoinerState.STARTING, ""
     if (why := why_start_is_futile(context, record)) is not None:

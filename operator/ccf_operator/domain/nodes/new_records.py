@@ -11,7 +11,7 @@ from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.durability import planned_durability
 from ccf_operator.domain.nodes.join_interface import endpoints_to_close
-from ccf_operator.domain.nodes.machines import is_machine_gone
+from ccf_operator.domain.nodes.preferred_hosts import preferred_host
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest, storage_digest
 from ccf_operator.domain.staging_pods import staging_for
 from ccf_operator.model import names
@@ -42,7 +42,7 @@ def new_node(context: ReadOnlyContext, volume: VolumeRecord, command: Command, s
         durability=planned_durability(spec, context.status.nodes),
         closed_endpoints=endpoints_to_close(context.status),
         planned_at=context.now,
-        preferred_host=_preferred_host(context, volume, command),
+        preferred_host=preferred_host(context, volume, command),
         staging=staging_for(spec),
         image=spec.image,
         entrypoint=spec.command,
@@ -53,19 +53,6 @@ def new_node(context: ReadOnlyContext, volume: VolumeRecord, command: Command, s
         revision=revision_digest(spec),
         stage_image=context.observation.stage_image or None,
     )
-
-
-def _preferred_host(context: ReadOnlyContext, volume: VolumeRecord, command: Command) -> str | None:
-    """Return the host on which a recovery need not reattach a volume, unless a joiner would share it with a node."""
-    status = context.status
-    if status.attempt is None or all(candidate.volume != volume.name for candidate in status.attempt.candidates):
-        return None
-    # Karpenter before 1.5 adds no host for a pod that prefers one by name, and a lost host cannot run the pod.
-    if volume.machine is None or is_machine_gone(context.observation.machines, volume.machine):
-        return None
-    staying = (record for record in status.live_nodes() if record.stop is None)
-    taken = {record.machine.name if record.machine is not None else record.preferred_host for record in staying}
-    return None if command is Command.JOIN and volume.machine in taken else volume.machine
 
 
 def _snapshot_interval_ms(spec: CCFNetworkSpec, version: CCFVersion | None) -> int | None:

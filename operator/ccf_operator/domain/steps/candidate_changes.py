@@ -71,17 +71,21 @@ def detach_node(candidate: Candidate, *, retry_at: datetime | None) -> None:
     candidate.retry_at = retry_at
 
 
-def restart(candidate: Candidate, why: str, now: datetime) -> None:
-    """Forget a candidate's node and its failures, so that the next node starts without a delay.
+def replace_node(candidate: Candidate, now: datetime) -> None:
+    """Forget a candidate's node, so that the next one starts without a delay.
 
     A candidate that was still awaited gets no result. Otherwise, a shorter ledger could win before this one is read.
     """
     detach_node(candidate, retry_at=now)
+    candidate.stage = CandidateStage.FENCING if candidate.result is None else CandidateStage.DONE
+
+
+def restart(candidate: Candidate, why: str, now: datetime) -> None:
+    """Replace a candidate's node, and forget its failures."""
+    replace_node(candidate, now)
     candidate.tries = candidate.unstarted = 0
     candidate.aborts = candidate.spec_digest = None
-    if candidate.result is None:
-        candidate.stage = CandidateStage.FENCING
-    else:
+    if candidate.result is not None:
         _conclude(candidate, CandidateResult.UNREACHABLE, why)
 
 

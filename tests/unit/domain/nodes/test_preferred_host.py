@@ -1,4 +1,4 @@
-"""A pod of a recovery prefers the last host of its volume, unless that host is lost."""
+"""A pod of a recovery prefers the last host of its volume, unless that host is lost or cordoned."""
 
 from __future__ import annotations
 
@@ -30,17 +30,20 @@ def rendered_terms(command: Command, machines: dict[str, MachineView] | None) ->
         pytest.param({}, id="deleted"),
         pytest.param({"m1": machine(deleting=True)}, id="being deleted"),
         pytest.param({"m1": machine(ready=False, out_of_service=True)}, id="out of service"),
+        pytest.param({"m1": machine(cordoned=True)}, id="cordoned"),
     ],
 )
-def test_pod_has_no_match_fields_if_its_last_host_is_lost(command: Command, machines: dict[str, MachineView]) -> None:
-    assert "matchFields" not in rendered_terms(command, machines)
+def test_pod_is_not_tied_to_a_host_that_cannot_run_it(command: Command, machines: dict[str, MachineView]) -> None:
+    terms = rendered_terms(command, machines)
+    assert "matchFields" not in terms
+    assert '"podAffinity"' not in terms
 
 
 @pytest.mark.parametrize(
     "machines",
     [
         pytest.param({"m1": machine()}, id="ready"),
-        pytest.param({"m1": machine(ready=False, cordoned=True)}, id="rebooting"),
+        pytest.param({"m1": machine(ready=False)}, id="rebooting"),
         pytest.param(None, id="Nodes cannot be read"),
     ],
 )

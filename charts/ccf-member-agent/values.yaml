@@ -18,7 +18,7 @@ policy:
   siteUrls: []
   # Time between two reads of a healthy service. The agent cannot detect the loss of transactions since its last read.
   # Keep it below five minutes, after which the alerts consider the agent's record stale.
-  pollInterval: 5s
+  pollInterval: 1s
   # Refuse a recovered service that appears more than this long after the agent last read the open one, such as `30m`.
   # The time includes the outage. Empty means no limit.
   maxBlindTime: ""

@@ -42,7 +42,7 @@ def _policy(root: yaml.Node) -> AgentPolicy:
     fields = mapping(root, "the policy", AGENT_KEYS)
     require(root, "the policy", fields, ("mode", "attestation"))
     accept = "acceptMinorityThreshold"
-    poll_interval = _seconds(fields, "pollInterval", default="5s", least="100ms", most="1h")
+    poll_interval = _seconds(fields, "pollInterval", default="1s", least="100ms", most="1h")
     return AgentPolicy(
         mode=_mode(fields["mode"]),
         attestation=read_policy(fields["attestation"], "attestation"),

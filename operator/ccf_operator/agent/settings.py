@@ -24,6 +24,6 @@ class Settings:
     member_id: str | None = None
     old_service_down_for: float = 120.0
     accept_minority_threshold: bool = False
-    poll_interval: float = 5.0
+    poll_interval: float = 1.0
     max_blind_time: float | None = None
     max_lost_transactions: int = 0

@@ -94,3 +94,11 @@ def test_unusable_limit_is_rejected(value):
     policy = virtual_policy({"virtual": {"hostData": ["ab" * 32]}}, pollInterval="5s", maxBlindTime=value)
     with pytest.raises(BadInput, match="maxBlindTime must be"):
         parse_agent_policy(json.dumps(policy).encode(), "policy.json")
+
+
+@pytest.mark.parametrize(
+    ("settings", "poll_interval"), [({"pollInterval": "500ms", "maxBlindTime": "1s"}, 0.5), ({"maxBlindTime": "2s"}, 1)]
+)
+def test_short_limit_is_accepted(settings, poll_interval):
+    policy = {"mode": "Act", "attestation": {"acceptVirtual": True, "hostData": ["ab" * 32]}, **settings}
+    assert parse_agent_policy(json.dumps(policy).encode(), "policy.json").poll_interval == poll_interval

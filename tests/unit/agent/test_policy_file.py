@@ -21,7 +21,7 @@ def parse(text, encoding="utf-8"):
 
 def test_the_defaults_are_cautious():
     policy = parse(SMALLEST)
-    assert (policy.mode, policy.old_service_down_for, policy.poll_interval) == (Mode.ACT, 120, 5)
+    assert (policy.mode, policy.old_service_down_for, policy.poll_interval) == (Mode.ACT, 120, 1)
     assert (policy.other_urls, policy.accept_minority_threshold) == ((), False)
     assert policy.attestation == parse_policy(json.dumps(ATTESTATION).encode(), "the plugin's policy")
 

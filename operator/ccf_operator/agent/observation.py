@@ -65,7 +65,7 @@ class Observation:
     unobserved: float = 0.0
     """The seconds by which this poll is overdue, for example because the process was suspended."""
     probed_for: float = 0.0
-    """For how many seconds before `at` the probes had waited for an answer, if they ran before a connection."""
+    """For how many seconds before `at` the probes had waited for an answer."""
     descent: Finding | None = None
     """The result of `check_descent`, if the agent has missed a service."""
     unprobed: tuple[str, ...] = ()

@@ -50,8 +50,7 @@ async def observe(
         plan = plan_reads(state, summary)
         # A probe can take seconds, so the view is read after it. The time is that of the probes, so that a node cannot
         # make the waiting time for the old service pass by responding slowly.
-        answering, unprobed = await probe_services(plan.probe, sites, connection)
-        found = Observation(time.monotonic(), summary, answering=answering, unprobed=unprobed)
+        found = replace(await _timed_probes(plan.probe, sites, connection), summary=summary)
         try:
             if connection and plan.view:
                 common = None
@@ -64,7 +63,7 @@ async def observe(
                 receipt = await receipt_of(connection.client, known.receipt_tx_id) if known.receipt_tx_id else None
                 descent = check_descent(connection.summary.identity, known, receipt)
                 also_answering, _ = await probe_services([missed], sites, connection)
-                found = replace(found, descent=descent, answering=answering | also_answering)
+                found = replace(found, descent=descent, answering={**found.answering, **also_answering})
             if connection and plan.witness:
                 found = replace(found, witnessed=await reading.witness(connection, plan.witness))
         except Lagging:
@@ -90,20 +89,24 @@ async def _probing_meanwhile(
     async def keep_probing() -> None:
         while True:
             await asyncio.sleep(SLOW_CONNECTION)
-            started = time.monotonic()
-            answering, unprobed = await probe_services(plan_reads(state, None).probe, sites, None)
-            at = time.monotonic()
-            # A probe takes longer than its timeout only if the process did not run, and so could not hear an answer.
-            probed_for = min(at - started, reading.PROBE_TIMEOUT)
+            found = await _timed_probes(plan_reads(state, None).probe, sites, None)
             # A doubt about the proxy resets no timer here, because only the poll's own connection can remove it.
-            if not unprobed or any(answering.values()):
-                on_probes(Observation(at, answering=answering, probed_for=probed_for))
+            if not found.unprobed or any(found.answering.values()):
+                on_probes(found)
 
     probing = asyncio.create_task(keep_probing())
     try:
         yield
     finally:
         await cancel_and_wait(probing)
+
+
+async def _timed_probes(identities: Sequence[Identity], sites: Sites, connection: Connection | None) -> Observation:
+    started = time.monotonic()
+    answering, unprobed = await probe_services(identities, sites, connection)
+    at = time.monotonic()
+    # A probe takes longer than its timeout only if the process did not run, and so could not hear an answer.
+    return Observation(at, answering=answering, unprobed=unprobed, probed_for=min(at - started, reading.PROBE_TIMEOUT))
 
 
 async def probe_services(

@@ -13,9 +13,11 @@ from ccf_operator.agent import sites as sites_module
 from ccf_operator.agent.memory import Memory, note_probes
 from ccf_operator.agent.observation import Observation
 from ccf_operator.agent.observing import probe_services
+from ccf_operator.agent.settings import Mode, Settings
 from ccf_operator.agent.sites import Sites
 from ccf_operator.member import reading
 from ccf_operator.member.agent_state import State
+from ccf_operator.member.errors import Unreachable
 from support.consortium import views
 
 URL = "https://bank.example"
@@ -74,19 +76,31 @@ async def test_an_unexpected_error_in_a_probe_does_not_cancel_the_loop_of_the_ag
     assert asyncio.current_task().cancelling() == 0
 
 
-@pytest.mark.parametrize(("probe_takes", "counted"), [(0.0, 0.0), (2.0, 2.0), (3.0, 3.0), (600.0, 3.0)])
-async def test_wait_includes_the_first_unanswered_probe_but_no_suspension(sites, monkeypatch, probe_takes, counted):
-    clock, probes = SimpleNamespace(now=100.0), asyncio.Queue()
+async def probe_during_a_slow_connection(sites, state):
+    probes = asyncio.Queue()
+    async with observing._probing_meanwhile(sites, state, probes.put_nowait):
+        return await probes.get()
+
+
+async def probe_after_a_refused_connection(sites, state):
+    sites.choose = AsyncMock(side_effect=Unreachable("refused"))
+    async with observing.observe(sites, state, Settings(Mode.OBSERVE, None), None, lambda _: None) as (found, _):
+        return found
+
+
+@pytest.mark.parametrize("probe", [probe_during_a_slow_connection, probe_after_a_refused_connection])
+@pytest.mark.parametrize(("takes", "counted"), [(0.0, 0.0), (2.0, 2.0), (3.0, 3.0), (600.0, 3.0)])
+async def test_wait_includes_the_first_unanswered_probe_but_no_suspension(sites, monkeypatch, probe, takes, counted):
+    clock = SimpleNamespace(now=100.0)
 
     async def is_answering(*_, **__):
-        clock.now += probe_takes
+        clock.now += takes
         return False
 
     monkeypatch.setattr(reading, "is_answering", is_answering)
     monkeypatch.setattr(observing, "time", SimpleNamespace(monotonic=lambda: clock.now))
     monkeypatch.setattr(observing, "SLOW_CONNECTION", 0)
-    async with observing._probing_meanwhile(sites, State(views.witnessed("old")), probes.put_nowait):
-        first = await probes.get()
+    first = await probe(sites, State(views.witnessed("old")))
     assert note_probes(Memory(), first).silent_for(OLD.key, first.at) == counted
 
 

@@ -74,10 +74,11 @@ async def dial(
     attempts: list[_Attempt] = []
     pending: set[asyncio.Task[httpcore.AsyncNetworkStream]] = set()
     failures: list[Exception] = []  # since the last handshake
+    dropped = 0  # These attempts reached no backend, so they do not count toward the limit.
     try:
         while True:
             is_down = len(failures) >= max(SAMPLES, len(hosts)) and attempts[0].task.done()
-            if not is_down and len(attempts) < max(route.attempts, len(hosts)):
+            if not is_down and len(attempts) - dropped < max(route.attempts, len(hosts)):
                 repeats, turn = divmod(len(attempts), len(hosts))
                 attempts.append(_Attempt(url, route, context, hosts[turn], ATTEMPT_TIMEOUT if repeats else None))
                 pending.add(attempts[-1].task)
@@ -96,6 +97,7 @@ async def dial(
                     await task.result().aclose()
                 except FAILURES as error:
                     failures.append(error)
+                    dropped += isinstance(error, httpcore.ConnectTimeout)
                 else:
                     pending.remove(task)
                     return task.result()

@@ -46,6 +46,8 @@ class Scripted(httpcore.AsyncNetworkBackend):
                 await self.released.wait()
             if "drop" in outcome:
                 await asyncio.Event().wait()
+            if "time out" in outcome:
+                raise httpcore.ConnectTimeout
             if "refuse" in outcome:
                 raise httpcore.ConnectError(outcome)
             self.streams.append(Stream())
@@ -74,6 +76,17 @@ async def test_first_connection_is_used_and_other_attempts_are_cancelled(outcome
     stream = await dial(backend)
     assert (backend.streams, stream.is_closed, backend.pending) == ([stream], False, 0)
     assert (backend.timeouts[0], set(backend.timeouts[1:]) - {dialing.ATTEMPT_TIMEOUT}) == (None, set())
+
+
+async def test_an_address_that_returns_after_dropping_many_attempts_is_reached():
+    backend = Scripted("drop", *["time out"] * 2 * dialing.CONNECTION_ATTEMPTS, "accept")
+    assert await dial(backend) is backend.streams[0]
+
+
+async def test_an_address_that_drops_every_attempt_fails_once_the_first_one_has():
+    backend = Scripted(*["time out"] * 100)
+    with pytest.raises(httpcore.ConnectTimeout):
+        await dial(backend)
 
 
 async def test_a_second_connection_is_closed():

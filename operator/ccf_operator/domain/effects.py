@@ -546,6 +546,7 @@ class ApplyIdentity(_Effect):
     expiry times of earlier certificates of this service.
     """
 
+    order = Order.PODS  # Clients cannot use the pods of a recovered service without its certificate.
     instead_of: IdentityView | None = None
     replaced_ends: tuple[datetime, ...] = ()
 

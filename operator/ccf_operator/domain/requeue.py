@@ -10,6 +10,7 @@ from datetime import datetime, timedelta
 from ccf_operator.api.attempt_status import Attempt, AttemptPhase
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import NetworkStatus, Phase
+from ccf_operator.ccf.states import ServiceState
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.backfill import receiving_pod
 from ccf_operator.domain.observation import Observation
@@ -20,7 +21,7 @@ PATIENT, STEADY, WAITING, BUSY, EAGER = 30.0, 5.0, 2.0, 0.5, 0.1
 
 `PATIENT` is for a network that has long been unable to start, and `STEADY` is for an idle one. `WAITING` applies while
 the operator waits for users or for evidence. `BUSY` applies while work is in progress, and `EAGER` while a node that
-has just started may become ready.
+has just started may become ready, or the opening of a recovered service may commit.
 """
 
 JUST_STARTED = timedelta(seconds=10)
@@ -42,7 +43,7 @@ def requeue_after(context: ReadOnlyContext) -> float:
 
 def _regular_delay(context: ReadOnlyContext) -> float:
     status = context.status
-    if any(_may_be_ready_soon(context, record) for record in status.live_nodes()):
+    if any(_may_be_ready_soon(context, record) for record in status.live_nodes()) or _is_opening(context):
         return EAGER
     if _has_just_signed(status, context.now):
         return BUSY
@@ -57,6 +58,14 @@ def _regular_delay(context: ReadOnlyContext) -> float:
     if _has_work_in_progress(context) or _may_be_electing(status, context.now):
         return BUSY
     return STEADY if _is_idle(status) else WAITING
+
+
+def _is_opening(context: ReadOnlyContext) -> bool:
+    """Return whether the clients wait only for the opening to commit. A slow recovery gains little from haste."""
+    attempt = context.status.attempt
+    accepted_at = attempt.timeline.accepted_at if attempt is not None else None
+    is_quick = accepted_at is not None and context.now - accepted_at < JUST_STARTED
+    return is_quick and context.status.service.status == ServiceState.OPEN
 
 
 def _has_just_signed(status: NetworkStatus, now: datetime) -> bool:

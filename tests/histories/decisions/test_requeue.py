@@ -8,8 +8,11 @@ import pytest
 from ccf_operator.api.node_status import Command
 from ccf_operator.api.service_status import QuorumStatus, ServiceStatus
 from ccf_operator.api.status import NetworkStatus, Phase
+from ccf_operator.ccf.states import ServiceState
 from ccf_operator.domain.decide import decide
+from ccf_operator.domain.effects import LabelPod
 from ccf_operator.domain.requeue import BUSY, EAGER, JUST_STARTED, PATIENT, STEADY, WAITING, requeue_after
+from ccf_operator.model import labels
 from model.world import World
 from support.domain.given import at, attempt, context, inputs, record, status
 
@@ -57,6 +60,25 @@ def test_requeue_delay_shortens_after_members_accept_the_recovered_service() -> 
     assert requeue_delay(world) == WAITING
     world.vote()
     assert requeue_delay(world) == BUSY
+
+
+@pytest.mark.parametrize(("seconds", "delay"), [(2, EAGER), (60, BUSY)])
+def test_commit_of_a_quick_opening_is_polled_for_at_the_shortest_interval(seconds, delay) -> None:
+    opening = status(phase=Phase.AWAITING_MEMBERS, attempt=attempt())
+    opening.service.status, opening.attempt.timeline.accepted_at = ServiceState.OPEN, at(0)
+    assert requeue_after(context(opening, now=at(seconds))) == delay
+
+
+def test_reconcile_that_sees_the_recovered_service_open_also_gives_it_clients() -> None:
+    world = World().running()
+    world.kill(*world.living())
+    world.settle()
+    world.accept()
+    while world.status.attempt is not None:
+        assert not any(record.serving for record in world.status.nodes)
+        plan = world.step()
+    selected = [it for it in plan.effects if isinstance(it, LabelPod) and (labels.TRAFFIC, "true") in it.labels]
+    assert len(selected) == 3
 
 
 LONG_AGO = at(-3600)

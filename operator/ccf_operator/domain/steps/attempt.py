@@ -72,6 +72,7 @@ from ccf_operator.domain.steps.candidates import (
 )
 from ccf_operator.domain.steps.fencing import skip_if_unresponsive, start_candidates
 from ccf_operator.domain.steps.joiners import plan_joiners, stop_failed_joiners, update_joined, update_unknown_joiner
+from ccf_operator.domain.steps.service import update_serving
 from ccf_operator.domain.steps.unknown_nodes import check_trusted_nodes, pause_if_repeated
 
 
@@ -264,6 +265,7 @@ def reconcile_recovered_network(draft: Draft, base: ServiceView, loss: QuorumLos
         attempt_lifecycle.complete_attempt(draft)
         status.service = updated_service(draft, observed)
         status.high_water_mark = updated_high_water_mark(draft, observed)
+        update_serving(draft, observed)
     elif not end_if_lost(draft, observed):
         prepare_opening(draft, observed, base, loss)
     return observed

@@ -117,6 +117,7 @@ class FollowingClient:
     _fetched: str = field(default="", init=False)
     _must_fetch: bool = field(default=True, init=False)
     _next_fetch: float = field(default=0.0, init=False)
+    _drops_packets: bool = field(default=False, init=False)
     _lock: asyncio.Lock = field(default_factory=asyncio.Lock, init=False)
     _idle: list[httpx.AsyncClient] = field(default_factory=list, init=False)
     """Each has one connection, so that closing it interrupts no other request."""
@@ -136,6 +137,9 @@ class FollowingClient:
         request. After any other error, or a status such as 504, a write may have run or may still run later. A read
         cannot rule that out, so repeat the write only if your application ignores duplicates. See write-a-client.md.
         """
+        if self._drops_packets:
+            await _wait_for_address(httpx.URL(self.url), min(self.timeout, CONNECT_TIMEOUT))
+            self._drops_packets = False
         problem: Exception | None = None
         deadline = asyncio.get_running_loop().time() + self.patience
         while asyncio.get_running_loop().time() < deadline:
@@ -230,7 +234,8 @@ class FollowingClient:
                 if (location := _redirect(response)) is None:
                     break
                 response = await connection.request(method, location, **options)
-        except httpx.TimeoutException:
+        except httpx.TimeoutException as error:
+            self._drops_packets = isinstance(error, httpx.ConnectTimeout)
             await self.close_connections()  # Other connections can lead to the same hung node.
             raise
         finally:
@@ -265,6 +270,30 @@ class FollowingClient:
     def _connect(self, tls: ssl.SSLContext) -> httpx.AsyncClient:
         timeout = httpx.Timeout(self.timeout, connect=min(self.timeout, CONNECT_TIMEOUT))
         return httpx.AsyncClient(base_url=self.url, verify=tls, timeout=timeout, trust_env=False)
+
+
+async def _wait_for_address(url: httpx.URL, limit: float) -> None:
+    """Return as soon as the address accepts a connection. Linux would repeat a dropped attempt only after a second."""
+    attempts: list[asyncio.Task[None]] = []
+    has_accepted = asyncio.Event()
+
+    async def attempt() -> None:
+        with suppress(OSError):
+            _, writer = await asyncio.open_connection(url.host, url.port or 443)
+            writer.close()
+            has_accepted.set()
+
+    try:
+        async with asyncio.timeout(limit):
+            while not has_accepted.is_set():
+                attempts.append(asyncio.create_task(attempt()))
+                with suppress(TimeoutError):
+                    await asyncio.wait_for(has_accepted.wait(), POLL_INTERVAL)
+    except TimeoutError:
+        raise httpx.ConnectTimeout(f"{url} accepts no connection.") from None
+    finally:
+        for one in attempts:
+            one.cancel()
 
 
 def _outcome(tx_id: str, status: str, writer: Service, reporter: Service) -> Outcome | None:

@@ -260,6 +260,25 @@ async def test_connection_failure_is_reported_without_a_fetch(world):
     assert world.fetches == 1
 
 
+async def test_after_a_connect_timeout_a_request_does_not_wait_for_an_attempt_that_was_dropped(world, monkeypatch):
+    await world.recoveries()
+    await world.client.close_connections()
+    loop, drops = asyncio.get_running_loop(), iter([True] * 3)
+    connect = loop.create_connection
+
+    async def drop_first_attempts(*arguments, **options):
+        if next(drops, False):
+            await asyncio.Future()
+        return await connect(*arguments, **options)
+
+    monkeypatch.setattr(loop, "create_connection", drop_first_attempts)
+    monkeypatch.setattr(following, "CONNECT_TIMEOUT", 0.01)
+    with pytest.raises(httpx.ConnectTimeout):
+        await world.recoveries()
+    monkeypatch.setattr(following, "CONNECT_TIMEOUT", 60)
+    assert await world.recoveries() == 0
+
+
 async def test_recovered_service_tells_kept_writes_from_lost_ones(world):
     kept = await world.write()
     assert await world.client.wait_for_commit(kept) is Outcome.COMMITTED

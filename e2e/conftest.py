@@ -14,6 +14,7 @@ from typing import Any
 
 import pytest
 
+from e2e.cluster.layout import CLOUD_SHAPE
 from e2e.harness.environment import Environment, NotReady, prepare
 from e2e.harness.failure_report import pytest_runtest_makereport as pytest_runtest_makereport
 from e2e.harness.faults import LocalCluster
@@ -79,8 +80,9 @@ def other_setting(environment: Environment, request: pytest.FixtureRequest) -> I
 
 @pytest.fixture
 def cloud_setting(environment: Environment, request: pytest.FixtureRequest) -> Iterator[Setting]:
-    """Like `setting`, but the cluster has two Kubernetes nodes in each zone during the test."""
-    with environment.setting.faults.cloud_hosts(environment.operator_image, environment.setting.image):
+    """Like `setting`, but the cluster has two Kubernetes nodes in each zone. A parameter selects another shape."""
+    shape = getattr(request, "param", CLOUD_SHAPE)
+    with environment.setting.faults.cloud_hosts(environment.operator_image, environment.setting.image, shape=shape):
         for setting in _namespace(environment, request):
             yield setting
         _remove(setting.kubectl, {setting.kubectl.namespace})  # Its pods must stop before their hosts are removed.

@@ -138,8 +138,7 @@ class FollowingClient:
         cannot rule that out, so repeat the write only if your application ignores duplicates. See write-a-client.md.
         """
         if self._drops_packets:
-            await _wait_for_address(httpx.URL(self.url), min(self.timeout, CONNECT_TIMEOUT))
-            self._drops_packets = False
+            await self._wait_until_reachable()
         problem: Exception | None = None
         deadline = asyncio.get_running_loop().time() + self.patience
         while asyncio.get_running_loop().time() < deadline:
@@ -181,6 +180,16 @@ class FollowingClient:
         idle, self._idle = self._idle, []
         for connection in idle:
             await connection.aclose()
+
+    async def _wait_until_reachable(self) -> None:
+        """Let one request at a time probe the address, because each needs many sockets for that."""
+        try:
+            async with asyncio.timeout(min(self.timeout, CONNECT_TIMEOUT)), self._lock:
+                if self._drops_packets:
+                    await _wait_for_address(httpx.URL(self.url))
+                    self._drops_packets = False
+        except TimeoutError:
+            raise httpx.ConnectTimeout(f"{self.url} accepts no connection.") from None
 
     async def _follow(self) -> Service:
         """Return the service to use. While the source offers an unconfirmed service, the client uses none."""
@@ -272,7 +281,7 @@ class FollowingClient:
         return httpx.AsyncClient(base_url=self.url, verify=tls, timeout=timeout, trust_env=False)
 
 
-async def _wait_for_address(url: httpx.URL, limit: float) -> None:
+async def _wait_for_address(url: httpx.URL) -> None:
     """Return as soon as the address accepts a connection. Linux would repeat a dropped attempt only after a second."""
     attempts: list[asyncio.Task[None]] = []
     has_accepted = asyncio.Event()
@@ -284,13 +293,10 @@ async def _wait_for_address(url: httpx.URL, limit: float) -> None:
             has_accepted.set()
 
     try:
-        async with asyncio.timeout(limit):
-            while not has_accepted.is_set():
-                attempts.append(asyncio.create_task(attempt()))
-                with suppress(TimeoutError):
-                    await asyncio.wait_for(has_accepted.wait(), POLL_INTERVAL)
-    except TimeoutError:
-        raise httpx.ConnectTimeout(f"{url} accepts no connection.") from None
+        while not has_accepted.is_set():
+            attempts.append(asyncio.create_task(attempt()))
+            with suppress(TimeoutError):
+                await asyncio.wait_for(has_accepted.wait(), POLL_INTERVAL)
     finally:
         for one in attempts:
             one.cancel()

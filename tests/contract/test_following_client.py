@@ -279,6 +279,26 @@ async def test_after_a_connect_timeout_a_request_does_not_wait_for_an_attempt_th
     assert await world.recoveries() == 0
 
 
+async def test_concurrent_requests_share_the_attempts_at_an_address_that_drops_packets(world, monkeypatch):
+    await world.recoveries()
+    await world.client.close_connections()
+    loop, waiting, counts = asyncio.get_running_loop(), set(), []
+
+    async def drop(*_, **__):
+        waiting.add(attempt := asyncio.Future())
+        counts.append(sum(not one.done() for one in waiting))
+        await attempt
+
+    monkeypatch.setattr(loop, "create_connection", drop)
+    monkeypatch.setattr(following, "CONNECT_TIMEOUT", 0.01)
+    monkeypatch.setattr(following, "POLL_INTERVAL", 60)
+    with pytest.raises(httpx.ConnectTimeout):
+        await world.recoveries()
+    errors = await asyncio.gather(*(world.recoveries() for _ in range(50)), return_exceptions=True)
+    assert {type(error) for error in errors} == {httpx.ConnectTimeout}
+    assert max(counts) == 1
+
+
 async def test_recovered_service_tells_kept_writes_from_lost_ones(world):
     kept = await world.write()
     assert await world.client.wait_for_commit(kept) is Outcome.COMMITTED

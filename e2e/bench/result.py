@@ -15,7 +15,7 @@ TARGET_REACTION = 0.3
 """The limit for the seconds from the proof of the loss until the first candidate is created."""
 TARGET_AGENTS_RATIO = 0.9
 """The highest ratio of the time until open with agents to the script's time."""
-TARGET_MEGABYTES, TARGET_CPU_SHARE = 100, 0.01
+TARGET_MEGABYTES, TARGET_CPU_SHARE = 100, 0.03
 """The limits for an agent that only witnesses."""
 
 

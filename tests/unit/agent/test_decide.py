@@ -76,7 +76,7 @@ def test_an_idle_poll_only_witnesses():
     agent, later = Agent(), witnessed(tx_id=TxID(2, 50))
     assert plan_reads(agent.state, OLD) == ReadPlan(witness=witnessed())
     decision = agent.sees(OLD, witnessed=later)
-    assert (outcome(decision), decision.state, decision.delay) == (("Witnessing", "Nothing"), State(later), 5.0)
+    assert (outcome(decision), decision.state, decision.delay) == (("Witnessing", "Nothing"), State(later), 1.0)
     assert agent.sees(OLD, witnessed=witnessed()).state == State(later)
 
 
@@ -180,7 +180,7 @@ def test_a_service_that_was_not_probed_does_not_count_as_down():
 
 
 def test_polls_slow_down_during_a_long_outage_and_speed_up_after_a_change():
-    agent = Agent(old_service_down_for=1e6)
+    agent = Agent(old_service_down_for=1e6, poll_interval=5.0)
     delays = [agent.sees(None, after=after, problem=Problem.UNREACHABLE).delay for after in (0, 50, 3600)]
     assert (delays, agent.sees(VOTABLE).delay) == ([0.1, 1.0, 5.0], 0.1)
 

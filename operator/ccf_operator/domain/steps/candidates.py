@@ -103,11 +103,6 @@ def gather_result(draft: Draft, candidate: Candidate, record: NodeRecord) -> Non
     elif (why := why_start_is_futile(draft, record)) is not None:
         record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, why))
         _retry_later(draft, candidate, record, immediately=True, why=StopReason.NOT_STARTED)
-    elif (why := why_host_is_given_up(draft, record)) is not None:
-        message = join_sentences(f"The operator recreates node {record.name}, which had not started.", why)
-        draft.add(Event(EventReason.NODE_REPLACED, message))
-        candidate_changes.replace_node(candidate, draft.now)
-        draft.stop_node(record, StopReason.REPLACED)
     elif has_waited_too_long(record, draft.spec.recovery, draft.now):
         # A pod that never starts shows nothing about the ledger, so it does not count as a try. The next node gets
         # twice as long to start, but the other candidates do not wait for that node.
@@ -116,6 +111,11 @@ def gather_result(draft: Draft, candidate: Candidate, record: NodeRecord) -> Non
         candidate.unstarted += 1
         candidate_changes.detach_node(candidate, retry_at=draft.now)
         draft.stop_node(record, StopReason.NOT_STARTED)
+    elif (why := why_host_is_given_up(draft, record)) is not None:
+        message = join_sentences(f"The operator recreates node {record.name}, which had not started.", why)
+        draft.add(Event(EventReason.NODE_REPLACED, message))
+        candidate_changes.replace_node(candidate, draft.now)
+        draft.stop_node(record, StopReason.REPLACED)
 
 
 def _update_and_judge(draft: Draft, candidate: Candidate, record: NodeRecord) -> Judgement | None:

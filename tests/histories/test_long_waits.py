@@ -201,7 +201,7 @@ def test_advice_warns_that_trusted_disks_can_end_the_wait_for_an_approval():
     late = history.cluster.pods[backups(history)[1].pod].machine
     with_hung_disk(history)
     history.cluster.power_off(late)
-    history.run(30)
+    history.run(60)
     history.pass_time(600)
     history.run(150)
     advice = history.status.next_step

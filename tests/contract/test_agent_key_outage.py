@@ -12,6 +12,7 @@ import pytest
 
 from ccf_operator.agent import key_monitor, loop, opening_steps
 from ccf_operator.agent.opening_steps import ActionKind
+from ccf_operator.model.backoff import Backoff
 from contract.agent_setup import OAEP, agent_for, in_process, member, poll_until, recover_in_place, service_status
 from contract.sandbox import Sandbox
 from contract.services import open_service, write
@@ -76,7 +77,7 @@ async def test_agent_witnesses_and_stops_while_a_command_hangs(sandbox, key):
 
 
 async def test_agent_opens_the_service_when_its_key_returns_after_a_long_outage(sandbox, tmp_path, monkeypatch):
-    monkeypatch.setitem(opening_steps._PAUSES, ActionKind.PROPOSE, (3600.0, 3600.0))
+    monkeypatch.setitem(opening_steps._PAUSES, ActionKind.PROPOSE, Backoff(3600.0, 3600.0))
     old, agent = await after_first_run(sandbox)
     away = agent.key_file.rename(tmp_path / "away")
     new = await recover_in_place(sandbox, old)

@@ -14,6 +14,7 @@ from ccf_operator.agent.memory import Attempts, Memory
 from ccf_operator.ccf.states import MemberStatus, ServiceState
 from ccf_operator.member.opening import opening_proposals
 from ccf_operator.member.records import Governance, ServiceView
+from ccf_operator.model.backoff import Backoff
 
 # CCF does not merge equal proposals, and the agent may not withdraw one. So the members take turns to propose.
 TURN_SECONDS = 0.5
@@ -30,8 +31,12 @@ class ActionKind(StrEnum):
     SUBMIT_SHARE = "SubmitShare"
 
 
-# The first and the longest pause before a message is repeated, in seconds.
-_PAUSES = {ActionKind.PROPOSE: (2.0, 3600.0), ActionKind.VOTE: (1.0, 60.0), ActionKind.SUBMIT_SHARE: (2.0, 60.0)}
+# The pause before a message is repeated, in seconds.
+_PAUSES = {
+    ActionKind.PROPOSE: Backoff(2.0, 3600.0),
+    ActionKind.VOTE: Backoff(1.0, 60.0),
+    ActionKind.SUBMIT_SHARE: Backoff(2.0, 60.0),
+}
 
 
 @dataclass(frozen=True)
@@ -60,8 +65,7 @@ def due_at(step: Step, memory: Memory, governance: Governance, member_id: str | 
     turn = _wait_for_turn(governance, member_id) if step.kind is ActionKind.PROPOSE else 0.0
     if (attempts := memory.attempts.get((step.kind, step.proposal_id))) is None:
         return (memory.ready_since or 0.0) + turn
-    first, longest = _PAUSES[step.kind]
-    return attempts.last_at + min(first * 2.0 ** min(attempts.count - 1, 16), longest)
+    return attempts.last_at + _PAUSES[step.kind].delay(attempts.count)
 
 
 def note_attempt(memory: Memory, step: Step, at: float) -> Memory:

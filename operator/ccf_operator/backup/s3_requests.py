@@ -22,6 +22,7 @@ from xml.etree import ElementTree
 
 from ccf_operator.backup.store_errors import StoreFailed, request_failed
 from ccf_operator.contract.backup_report import Failure
+from ccf_operator.model.backoff import Backoff
 from ccf_operator.runtime.proxies import variable
 from ccf_operator.runtime.tls import without_strict_profile
 
@@ -33,6 +34,7 @@ Credentials = Mapping[str, Any]
 
 _MAX_RESPONSE = 16 << 20
 _MAX_RETRIES = 10
+_RETRY_BACKOFF = Backoff(0.1, 5.0)
 _PIECE = 1 << 16
 _IMPORTING = threading.Lock()
 """botocore has import cycles, so concurrent first requests could otherwise see an incomplete module."""
@@ -57,8 +59,8 @@ class Connection:
                 is_temporary = error.failure in (Failure.STORE_FAILING, Failure.STORE_UNREACHABLE)
                 if not is_temporary or retries == _MAX_RETRIES or time.monotonic() > deadline:
                     raise
-            time.sleep(min(0.1 * 2**retries, 5))
             retries += 1
+            time.sleep(_RETRY_BACKOFF.delay(retries))
 
     def _send_once(
         self, what: str, method: str, url: str, headers: Mapping[str, str], body: bytes

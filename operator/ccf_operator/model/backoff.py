@@ -14,7 +14,7 @@ from typing import Generic, TypeVar
 Duration = TypeVar("Duration", float, timedelta)
 """Seconds or a `timedelta`."""
 
-_MAX_DOUBLINGS = 10
+_MAX_DOUBLINGS = 16
 """Keeps a large count of failures from overflowing the delay."""
 
 

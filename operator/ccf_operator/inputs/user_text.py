@@ -6,7 +6,6 @@ the same result everywhere. The result never depends on the locale.
 
 from __future__ import annotations
 
-import codecs
 import json
 import math
 import re
@@ -16,14 +15,6 @@ from typing import Any
 from ccf_operator.inputs import limits
 from ccf_operator.model.text import printable_line
 
-# The UTF-32LE mark starts with the UTF-16LE mark, so it comes first.
-_BYTE_ORDER_MARKS = (
-    (codecs.BOM_UTF32_LE, "utf-32-le"),
-    (codecs.BOM_UTF32_BE, "utf-32-be"),
-    (codecs.BOM_UTF16_LE, "utf-16-le"),
-    (codecs.BOM_UTF16_BE, "utf-16-be"),
-    (codecs.BOM_UTF8, "utf-8"),
-)
 _SAVE_AS_UTF8 = "Save it as UTF-8"
 # Tildes count only on a line of their own, because programs also use them to underline text.
 _CODE_FENCE = re.compile(r"^[ \t]*+(```|~~~(?=~*+[ \t]*+\w*+[ \t]*+$))", re.MULTILINE)
@@ -56,16 +47,15 @@ def decode_text(content: bytes | str, name: str) -> str:
     as Latin-1 is refused, because nothing in the file identifies the encoding.
     """
     raw = as_bytes(content)
-    encoding = _encoding(raw)
     try:
-        text = _normalize(raw.decode(encoding))
+        text = _normalize(raw.decode(json.detect_encoding(raw)))
     except UnicodeDecodeError as error:
-        before = _normalize(raw[: error.start].decode(encoding, "replace"))
+        before = _normalize(error.object[: error.start].decode(error.encoding, "replace"))
         where = _position(before, len(before))
         fix = _SAVE_AS_UTF8
-        if encoding == "utf-8":
+        if error.encoding == "utf-8":
             fix += ". If it is in Latin-1 or Windows-1252, convert it with: iconv -f WINDOWS-1252 -t UTF-8"
-        raise BadInput(f"{name} is not valid {encoding.upper()} at {where}", fix) from None
+        raise BadInput(f"{name} is not valid {error.encoding.upper()} at {where}", fix) from None
     if "\0" in text:
         where = _position(text, text.index("\0"))
         raise BadInput(f"{name} is not text: it has a NUL character at {where}", _SAVE_AS_UTF8)
@@ -74,7 +64,7 @@ def decode_text(content: bytes | str, name: str) -> str:
 
 def decode_ascii_parts(raw: bytes) -> str:
     """Decode like `decode_text`, but replace what cannot be decoded. Use it for formats whose content is ASCII."""
-    return _normalize(raw.decode(_encoding(raw), "replace"))
+    return _normalize(raw.decode(json.detect_encoding(raw), "replace"))
 
 
 def as_bytes(content: bytes | str) -> bytes:
@@ -170,21 +160,6 @@ def _json_fix(text: str, position: int) -> str:
         return 'Use straight double quotes (") around keys and strings'
     fix = None if found.isascii() else pasted_text_fix(text)
     return fix or "Correct the syntax at that position"
-
-
-def _encoding(raw: bytes) -> str:
-    for mark, encoding in _BYTE_ORDER_MARKS:
-        if raw.startswith(mark):
-            return encoding
-    # Without a mark, UTF-16 shows in the zero byte of each ASCII character. UTF-8 text has no zero bytes, except that
-    # some programs end or pad a file with them.
-    start = raw[:4096].rstrip(b"\0") if len(raw) > 2 else raw
-    even, odd = start[0::2].count(0), start[1::2].count(0)
-    if start[1:2] == b"\0" or odd > max(even, len(start) // 8):
-        return "utf-16-le"
-    if start[:1] == b"\0" or even > max(odd, len(start) // 8):
-        return "utf-16-be"
-    return "utf-8"
 
 
 def _normalize(text: str) -> str:

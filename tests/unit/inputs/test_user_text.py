@@ -24,7 +24,7 @@ def test_utf16_that_kubectl_stored_as_a_string_is_decoded():
 
 @pytest.mark.parametrize("text", ["let a;\n", "let ab;\n"])
 @pytest.mark.parametrize("end", [b"\0", b"\0" * 100, b"\x1a"])
-def test_a_terminator_does_not_make_utf8_look_like_utf16(text, end):
+def test_a_terminator_is_ignored(text, end):
     assert decode_text(text.encode() + end, "a.js") == text
 
 

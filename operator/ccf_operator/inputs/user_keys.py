@@ -1,17 +1,18 @@
 """Reads certificates and keys in the forms in which users provide them.
 
-Accepted forms are PEM (also indented, quoted, on one line or surrounded by other text), DER, PKCS #7, base64 of any of
-these, and several items in one file. The functions return parsed objects. Callers pass on only what they serialize from
-those objects, so nothing else in a user's file, such as a private key, can reach CCF.
+Accepted forms are PEM (also indented, as a string, on one line or surrounded by other text), DER, PKCS #7, base64 of
+any of these, and several items in one file. The functions return parsed objects. Callers pass on only what they
+serialize from those objects, so nothing else in a user's file, such as a private key, can reach CCF.
 """
 
 from __future__ import annotations
 
 import base64
 import re
+import unicodedata
 import warnings
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import Enum
 from functools import partial
 from typing import Any
@@ -41,18 +42,19 @@ class _Kind(Enum):
 
 @dataclass(frozen=True, repr=False)
 class _Item:
-    """One certificate or key in a file. `der` is empty if its PEM block is damaged."""
+    """One certificate or key in a file. `damage` says what is wrong with the text of its PEM block."""
 
     kind: _Kind
     der: bytes
     encrypted: bool = False
+    damage: str | None = None
 
 
 _UNREADABLE = (ValueError, TypeError, UnsupportedAlgorithm, InternalError, x509.InvalidVersion)
-_DASHES = "-‐‑‒–—−"  # word processors replace hyphens
+_DASHES = "-‐‑‒–—−"  # A block must be found even if it is damaged, because it can be a private key.
 _MARKER = re.compile(rf"(?<=[{_DASHES}]) ?(BEGIN|END)\s+([A-Z][A-Z0-9#\s]{{0,40}})(?=[{_DASHES}])")
-_JSON_ESCAPES = re.compile(r"\\{1,4}(?:[nrt]|u(00[0-7][0-9a-fA-F]))")
-_DECORATION = re.compile(r"[\s\"'`‘’“”,>#|\\\u200b\ufeff]+")
+_ESCAPES = re.compile(r"\\{1,4}(?:[nrt]|u(00[0-7][0-9a-fA-F]))?")
+_DECORATION = re.compile(r"[\"'`‘’“”,>#|\u200b\ufeff]+")
 _KEY_MATERIAL = re.compile(r"[A-Za-z0-9+/]{40}|Proc-Type:")
 _PKCS12 = re.compile(rb"\x30(?:\x80|\x82..|\x83...)\x02\x01\x03\x30", re.DOTALL)
 _ZERO_SERIAL = re.compile(rb"\A(\x30\x82..\x30\x82..\xa0\x03\x02\x01\x02\x02\x01)\x00", re.DOTALL)
@@ -180,9 +182,8 @@ def has_private_key(content: bytes | str) -> bool:
 
 def embeds_private_key(text: str) -> bool:
     """Return whether code or JSON contains a PEM private key. Code that only mentions the BEGIN line does not count."""
-    return "PRIVATE" in text and any(
-        "PRIVATE KEY" in label and _KEY_MATERIAL.match(_undecorated(body[:1000])) for label, body, _ in _blocks(text)
-    )
+    starts = (_joined(body[:1000]) for label, body, _ in _blocks(text) if "PRIVATE KEY" in label)
+    return "PRIVATE" in text and any(_KEY_MATERIAL.match(_DECORATION.sub("", one).lstrip(_DASHES)) for one in starts)
 
 
 def certificate_pem(certificate: x509.Certificate) -> str:
@@ -203,7 +204,7 @@ def private_key_pem(key: PrivateKeyTypes) -> str:
 def _ders(content: bytes | str, name: str, kind: _Kind) -> list[bytes]:
     """Return the DER encodings of the distinct items of one kind in a file.
 
-    Raises BadInput if the file has no such item, or if one is encrypted.
+    Raises BadInput if the file has no such item, or if one is encrypted or has damaged PEM text.
     """
     raw = as_bytes(content)
     items = list(_items(raw))
@@ -213,6 +214,8 @@ def _ders(content: bytes | str, name: str, kind: _Kind) -> list[bytes]:
             f"{name} is encrypted with a passphrase, or is in OpenSSH format",
             "Provide the key as unencrypted PEM. To remove a passphrase, run: openssl pkey -in FILE",
         )
+    if damage := next((item.damage for item in wanted if item.damage), None):
+        raise BadInput(f"{name} contains a {kind.value} whose PEM text {damage}", _COPY_AGAIN)
     if wanted:
         return list(dict.fromkeys(item.der for item in wanted))
     provide = f"Provide a {kind.value} as PEM or DER"
@@ -257,8 +260,10 @@ def _items(raw: bytes, *, base64_allowed: bool = True) -> Iterator[_Item]:
     text = decode_ascii_parts(raw)
     blocks = list(_blocks(text))
     for label, body, complete in blocks:
-        yield from _pem_items(label, body, complete)
-    if not blocks and base64_allowed and (decoded := _from_base64(text)):
+        digits = _joined(body).removeprefix("-----").removesuffix("-----")
+        damage = _stray_character(digits) if complete else "has no matching END line"
+        yield from (replace(item, damage=damage) for item in _pem_items(label, digits))
+    if not blocks and base64_allowed and (decoded := _from_base64(_joined(text).strip("\"'"))):
         yield from _items(decoded, base64_allowed=False)
 
 
@@ -274,8 +279,8 @@ def _blocks(text: str) -> Iterator[tuple[str, str, bool]]:
         yield label, text[start:], False
 
 
-def _pem_items(label: str, body: str, complete: bool) -> Iterator[_Item]:
-    der = _from_base64(body) if complete else b""
+def _pem_items(label: str, body: str) -> Iterator[_Item]:
+    der = _from_base64(body)
     if "PRIVATE KEY" in label:
         yield _Item(_Kind.PRIVATE_KEY, der, label.startswith(("ENCRYPTED", "OPENSSH")) or "Proc-Type:" in body)
     elif label.endswith("PUBLIC KEY"):
@@ -326,14 +331,18 @@ def _split_der(raw: bytes) -> list[bytes]:
     return sequences
 
 
-def _undecorated(body: str) -> str:
-    """Remove what quoting, indentation and escaping add to the base64 in a PEM block."""
-    unescaped = _JSON_ESCAPES.sub(lambda found: chr(int(found[1], 16)) if found[1] else "", body)
-    return _DECORATION.sub("", unescaped).strip(_DASHES)
+def _joined(text: str) -> str:
+    """Remove white space, and the escapes of a JSON or YAML string."""
+    return "".join(_ESCAPES.sub(lambda found: chr(int(found[1], 16)) if found[1] else "", text).split())
 
 
-def _from_base64(body: str) -> bytes:
-    digits = _undecorated(body).rstrip("=")
+def _stray_character(digits: str) -> str | None:
+    stray = re.search("[^A-Za-z0-9+/=]", digits)
+    return stray and f"has the stray character U+{ord(stray[0]):04X} ({unicodedata.name(stray[0], 'unnamed').lower()})"
+
+
+def _from_base64(text: str) -> bytes:
+    digits = text.rstrip("=")
     try:
         return base64.b64decode(digits + "=" * (-len(digits) % 4), validate=True)
     except ValueError:

@@ -44,8 +44,6 @@ PEM_LAYOUTS = {
     "tabs and trailing spaces": lambda pem: textwrap.indent(pem, "\t").replace("\n", "  \n"),
     "blank lines": lambda pem: pem.replace("\n", "\n\n"),
     "quoted": lambda pem: f'"{pem.strip()}"\n',
-    "each line quoted": lambda pem: "".join(f"'{line}',\n" for line in pem.splitlines()),
-    "quoted in an email": lambda pem: textwrap.indent(pem, "> "),
     "one line with spaces": lambda pem: pem.replace("\n", " "),
     "one line": lambda pem: pem.replace("\n", ""),
     "folded": lambda pem: pem.replace(" ", "\n"),
@@ -53,9 +51,9 @@ PEM_LAYOUTS = {
     "JSON string from .NET or PHP": lambda pem: json.dumps(pem).replace("+", "\\u002B").replace("/", "\\/"),
     "76 columns": lambda pem: _wrapped(pem, 76),
     "surrounded by text": lambda pem: f"Bag Attributes\n    friendlyName: Zoë\n{pem}Regards\n",
-    "from a word processor": lambda pem: pem.replace("-----", "—–").replace(" ", "\xa0"),
     "twice": lambda pem: pem + pem,
     "without BEGIN and END": _body,
+    "base64 as a JSON string": lambda pem: json.dumps(base64.b64encode(pem.encode()).decode()),
     "base64 again": lambda pem: base64.encodebytes(pem.encode()).decode(),
 }
 

@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import textwrap
 
 import pytest
 from cryptography import x509
@@ -41,6 +42,22 @@ def certificates(content):
 def test_every_layout_is_read(layout):
     assert certificates(PEM_LAYOUTS[layout](CERTIFICATE)) == [CERTIFICATE]
     assert user_keys.has_private_key(PEM_LAYOUTS[layout](PRIVATE))
+
+
+@pytest.mark.parametrize(
+    ("damage", "cause"),
+    [
+        (lambda pem: textwrap.indent(pem, "> "), "greater-than sign"),
+        (lambda pem: "".join(f"'{line}',\n" for line in pem.splitlines()), "apostrophe"),
+        (lambda pem: pem.replace("-----", "—–").replace(" ", "\xa0"), "em dash"),
+        (lambda pem: pem.partition("-----END")[0], "END line"),
+    ],
+)
+def test_damaged_pem_is_refused_with_its_cause_but_still_counts_as_a_private_key(damage, cause):
+    with pytest.raises(BadInput, match=f"PEM text .*{cause}"):
+        user_keys.read_ca_bundle(CA + damage(CERTIFICATE), "file")
+    assert user_keys.has_private_key(damage(PRIVATE))
+    assert user_keys.embeds_private_key(damage(PRIVATE))
 
 
 @seeded

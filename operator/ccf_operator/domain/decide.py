@@ -27,6 +27,7 @@ from ccf_operator.domain.steps import (
     records,
     refused_labels,
     service,
+    spec_trial,
     standby,
     status_repair,
     summary,
@@ -79,6 +80,9 @@ def decide(observation: Observation) -> Plan:
         records.update_node_and_claim_records(draft)
         # The nodes have just reported their versions. A new node needs them to get the right image.
         records.update_image_records(draft)
+        # A recovery attempt can begin or end a trial of the spec, and the fallback depends on that trial.
+        spec_trial.update_spec_trial(draft)
+        records.update_fallback(draft)
     else:
         # An adoption must not overlook a node that has outlived a taint.
         records.record_signs_of_life(draft)

@@ -76,10 +76,10 @@ from ccf_operator.domain.steps.service import update_serving
 from ccf_operator.domain.steps.unknown_nodes import check_trusted_nodes, pause_if_repeated
 
 
-def reconcile_attempt(draft: Draft, observed: ServiceView, loss: QuorumLoss) -> ServiceView | None:
+def reconcile_attempt(draft: Draft, old: ServiceView, loss: QuorumLoss) -> ServiceView | None:
     """Advance the attempt, and return the view of the recovering network once there is a winner.
 
-    `observed` and `loss` describe the old service in this reconcile.
+    `old` and `loss` describe the old service in this reconcile.
     """
     attempt = draft.attempt
     attempt.token = attempt_token(draft.uid, attempt)
@@ -88,8 +88,8 @@ def reconcile_attempt(draft: Draft, observed: ServiceView, loss: QuorumLoss) -> 
         for record in revocably_fenced(draft):
             record.stop = None
     if attempt.winner is not None:
-        return reconcile_recovered_network(draft, observed, loss)
-    if observed.primary is not None:
+        return reconcile_recovered_network(draft, old, loss)
+    if old.primary is not None:
         attempt_lifecycle.abandon_attempt(draft, f"The old service has regained its quorum. {loss.why}")
     elif draft.spec.recovery.mode is RecoveryMode.DISABLED and attempt.start is None:
         attempt_lifecycle.abandon_attempt(draft, "Recovery was disabled in spec.recovery.mode.")
@@ -105,7 +105,7 @@ def reconcile_attempt(draft: Draft, observed: ServiceView, loss: QuorumLoss) -> 
         drop_older_candidates(draft)
         _reconcile_candidates(draft, loss)
         if attempt.winner is not None:
-            return reconcile_recovered_network(draft, observed, loss)
+            return reconcile_recovered_network(draft, old, loss)
     return None
 
 
@@ -238,45 +238,45 @@ def _record_winner(draft: Draft, winner: Winner, assessment: LossAssessment) -> 
     )
 
 
-def reconcile_recovered_network(draft: Draft, base: ServiceView, loss: QuorumLoss) -> ServiceView:
+def reconcile_recovered_network(draft: Draft, old: ServiceView, loss: QuorumLoss) -> ServiceView:
     """Advance an attempt that has a winner, and return the view of the recovering network.
 
-    `base` and `loss` describe the old service in this reconcile.
+    `old` and `loss` describe the old service in this reconcile.
     """
     status, attempt = draft.status, draft.attempt
-    observed = recovering_view(draft)
-    attempt.network = updated_configuration(attempt.network, observed, draft.now)
-    check_trusted_nodes(draft, observed)
+    recovered = recovering_view(draft)
+    attempt.network = updated_configuration(attempt.network, recovered, draft.now)
+    check_trusted_nodes(draft, recovered)
     for record in joiners(status.nodes, attempt):
-        update_unknown_joiner(draft, observed, record)
-    attempt.leaderless_since = None if observed.primary is not None else attempt.leaderless_since or draft.now
-    status.service.status = service_status(observed) or status.service.status
-    if shows_acceptance(observed):
+        update_unknown_joiner(draft, recovered, record)
+    attempt.leaderless_since = None if recovered.primary is not None else attempt.leaderless_since or draft.now
+    status.service.status = service_status(recovered) or status.service.status
+    if shows_acceptance(recovered):
         attempt.timeline.accepted_at = attempt.timeline.accepted_at or draft.now
     if (
-        base.primary is not None
+        old.primary is not None
         and not is_old_service_discarded(attempt, draft.uid)
         and not may_have_been_accepted(draft)
     ):
         attempt_lifecycle.abandon_attempt(
-            draft, f"The old service has regained its quorum. Node {base.primary} is the primary."
+            draft, f"The old service has regained its quorum. Node {old.primary} is the primary."
         )
-    elif observed.is_open() and loss.proven:
+    elif recovered.is_open() and loss.proven:
         attempt_lifecycle.complete_attempt(draft)
-        status.service = updated_service(draft, observed)
-        status.high_water_mark = updated_high_water_mark(draft, observed)
-        update_serving(draft, observed)
-    elif not end_if_lost(draft, observed):
-        prepare_opening(draft, observed, base, loss)
-    return observed
+        status.service = updated_service(draft, recovered)
+        status.high_water_mark = updated_high_water_mark(draft, recovered)
+        update_serving(draft, recovered)
+    elif not end_if_lost(draft, recovered):
+        prepare_opening(draft, recovered, old, loss)
+    return recovered
 
 
-def end_if_lost(draft: Draft, observed: ServiceView) -> bool:
+def end_if_lost(draft: Draft, recovered: ServiceView) -> bool:
     """End the attempt if its network can no longer be opened, and return whether it ended."""
-    found = find_unopenable_network(draft, observed)
+    found = find_unopenable_network(draft, recovered)
     if found is None:
-        _track_dead_end(draft, observed)
-        found = confirm_dead_end(draft.attempt, observed, draft.now)
+        _track_dead_end(draft, recovered)
+        found = confirm_dead_end(draft.attempt, recovered, draft.now)
     if found is None:
         return False
     if found.opening is not None:
@@ -287,12 +287,12 @@ def end_if_lost(draft: Draft, observed: ServiceView) -> bool:
     return True
 
 
-def _track_dead_end(draft: Draft, observed: ServiceView) -> None:
+def _track_dead_end(draft: Draft, recovered: ServiceView) -> None:
     """Record when the service was first seen waiting for recovery shares that it can no longer accept.
 
     The time is reset when the view changes, and cleared when the service leaves that state.
     """
-    attempt, commit = draft.attempt, commit_at_dead_end(observed)
+    attempt, commit = draft.attempt, commit_at_dead_end(recovered)
     if commit is None:
         attempt.stuck_since, attempt.stuck_at = None, None
     elif attempt.stuck_at is None or attempt.stuck_at.view != commit.view:
@@ -304,11 +304,11 @@ def _track_dead_end(draft: Draft, observed: ServiceView) -> None:
         draft.add(Event(EventReason.DEAD_END_SUSPECTED, message, warning=True))
 
 
-def prepare_opening(draft: Draft, observed: ServiceView, base: ServiceView, loss: QuorumLoss) -> None:
+def prepare_opening(draft: Draft, recovered: ServiceView, old: ServiceView, loss: QuorumLoss) -> None:
     """Stop the losers, add joiners to the winner's network, and then ask the members to accept the recovered service.
 
-    These actions wait until the old service's quorum loss is proven. `observed` describes the recovering network, and
-    `base` and `loss` describe the old service.
+    These actions wait until the old service's quorum loss is proven. `recovered` describes the recovering network, and
+    `old` and `loss` describe the old service.
     """
     status, attempt = draft.status, draft.attempt
     attempt.reason, attempt.message = None, ""
@@ -317,17 +317,17 @@ def prepare_opening(draft: Draft, observed: ServiceView, base: ServiceView, loss
         move(attempt, AttemptPhase.JOINING)
         attempt.timeline.losers_gone_at = None
     if not loss.proven:
-        enter(attempt, state_while_loss_is_unproven(draft, base, loss))
+        enter(attempt, state_while_loss_is_unproven(draft, old, loss))
         if is_old_service_discarded(attempt, draft.uid):
             _stop_old_nodes(draft)
         return
     stop_losers(draft)
     _stop_old_nodes(draft)
     if not is_discarded(status):
-        add_joiners(draft, observed)
+        add_joiners(draft, recovered)
     if is_alone:
         attempt.timeline.losers_gone_at = attempt.timeline.losers_gone_at or draft.now
-        ask_members(draft, observed)
+        ask_members(draft, recovered)
 
 
 def stop_losers(draft: Draft) -> None:
@@ -336,29 +336,29 @@ def stop_losers(draft: Draft) -> None:
         draft.stop_node(record, StopReason.LOSER)
 
 
-def add_joiners(draft: Draft, observed: ServiceView) -> None:
+def add_joiners(draft: Draft, recovered: ServiceView) -> None:
     """Record which joiners have caught up, stop those that have failed, and add the missing ones."""
-    status, attempt, leader = draft.status, draft.attempt, observed.leader
+    status, attempt, leader = draft.status, draft.attempt, recovered.leader
     if leader is None:
         # A joiner that has not started can never join, and it would block the proof that this network is lost.
         without_target = (record for record in joiners(status.nodes, attempt) if is_target_gone(status, record))
-        stop_failed_joiners(draft, without_target, observed, named_nodes(attempt))
+        stop_failed_joiners(draft, without_target, recovered, named_nodes(attempt))
         return
-    for record in trusted_nodes(status, attempt, observed):
+    for record in trusted_nodes(status, attempt, recovered):
         update_joined(draft, record, leader)
-    if leader.network is not None and (target := admitting_primary(status, observed)) is not None:
-        stop_failed_joiners(draft, joiners(status.nodes, attempt), observed, named_nodes(attempt))
+    if leader.network is not None and (target := admitting_primary(status, recovered)) is not None:
+        stop_failed_joiners(draft, joiners(status.nodes, attempt), recovered, named_nodes(attempt))
         plan_joiners(draft, missing_joiners(draft, target, leader.network))
 
 
-def ask_members(draft: Draft, observed: ServiceView) -> None:
+def ask_members(draft: Draft, recovered: ServiceView) -> None:
     """Ask the members to accept the service once its joiners have settled. Every loser must have terminated."""
     attempt = draft.attempt
     if opening_hold(draft) is not None:  # In this phase, no plugin release signs and the operator member withdraws.
         move(attempt, AttemptPhase.JOINING)
     elif (hold := archive_claim_hold(draft)) is not None:
         enter(attempt, hold)
-    elif attempt.phase is AttemptPhase.JOINING and observed.leader is not None and are_joiners_settled(draft):
+    elif attempt.phase is AttemptPhase.JOINING and recovered.leader is not None and are_joiners_settled(draft):
         move(attempt, AttemptPhase.AWAITING_MEMBERS)
         attempt.timeline.joined_at = draft.now
         message = f"Recovery attempt {attempt.number} is waiting for the members to accept the recovered service."

@@ -23,7 +23,6 @@ from ccf_operator.domain.placement.topology import domain_of
 from ccf_operator.domain.protection.write_check import updated_write_check
 from ccf_operator.domain.rollout.fallback import fallback_events, find_fallback
 from ccf_operator.domain.steps import corrections, node_records
-from ccf_operator.domain.steps.spec_trial import update_spec_trial
 from ccf_operator.domain.steps.volume_settings import update_volume_settings
 from ccf_operator.domain.volumes.disk_space import updated_room
 from ccf_operator.domain.volumes.dropped import updated_kept_generations
@@ -126,8 +125,8 @@ def update_claims(draft: Draft) -> None:
 
 
 def update_image_records(draft: Draft) -> None:
-    """Record the CCF version in each image, the spec's host data, and the fallback if new nodes cannot use the spec."""
-    status, images_before, fallback_before = draft.status, draft.status.images, draft.status.active_fallback
+    """Record the CCF version in each image, and the spec's host data."""
+    status, images_before = draft.status, draft.status.images
     if not draft.observation.deleting:
         status.images = updated_images(draft)
         status.images = probed_images(draft)
@@ -135,9 +134,12 @@ def update_image_records(draft: Draft) -> None:
         status.host_data = draft.spec.host_data
     if status.is_standby and status.service.public_key is None:
         status.service.versions = archived_versions(draft)
-    update_spec_trial(draft)
-    status.fallback = find_fallback(draft)
-    draft.add(*fallback_events(status, before=fallback_before))
+
+
+def update_fallback(draft: Draft) -> None:
+    """Record the revision that new nodes use if they cannot use the spec."""
+    draft.status.fallback = find_fallback(draft)
+    draft.add(*fallback_events(draft.status, before=draft.observation.status.active_fallback))
 
 
 def update_obstacles(draft: Draft, deletion: Deletion | None) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from dataclasses import asdict, replace
+from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Annotated, Any
@@ -125,7 +125,14 @@ def document(sections: Sequence[Section]) -> dict[str, Any]:
     return {
         "summary": {result.value: counts[result] for result in Result},
         "findings": [
-            {"namespace": section.namespace, "network": section.network, **asdict(one), "result": one.result.value}
+            {
+                "namespace": section.namespace,
+                "network": section.network,
+                "id": one.id,
+                "result": one.result.value,
+                "message": one.message,
+                "fix": one.fix,
+            }
             for section in sections
             for one in section.findings
         ],

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.cli.cluster.kubectl import Object
-from ccf_operator.cli.preflight.findings import Finding, Refused, Result
+from ccf_operator.cli.preflight.findings import Finding, Outcome, Refused, Result
 
 _QUOTA_WARNING_FIXES = {
     **dict.fromkeys(
@@ -79,32 +79,34 @@ def judge_dry_run(check: str, what: str, response: Object | Refused, context: Dr
     """Return the finding for one dry run. `what` names the object in messages."""
     # The API server looks for a name conflict only after admission has accepted the object.
     if not isinstance(response, Refused) or "(AlreadyExists)" in response.message:
-        return Finding(check, Result.PASS, f"The API server accepts {what}.")
+        return Outcome("The API server accepts {}.").finding(check, what, Result.PASS)
     error = response.message
-    refused = f"The API server refuses {what}: {error}"
+    refused = Outcome("The API server refuses {}: ", error)
     if response.lacks_permission:
         if not context.as_operator or "cannot impersonate" in error:
             return response.finding(check)
         fix = "Upgrade the chart to restore the operator's RBAC permissions. Check its value watchNamespaces."
-        return Finding(check, Result.FAILURE, refused, fix)
+        return refused.finding(check, what, Result.FAILURE, fix)
     if context.unread_limit_ranges is not None and response.reason is ObstacleReason.LIMIT_RANGE_VIOLATED:
         return context.unread_limit_ranges.finding(check)
     if "strict decoding error" in error:
         fix = "Correct the field's name or indentation. kubectl explain lists the fields that this cluster accepts."
-        return Finding(check, Result.FAILURE, refused, fix)
+        return refused.finding(check, what, Result.FAILURE, fix)
     if "does not support dry run" in error:
-        return Finding(check, Result.SKIPPED, refused, "Ask the webhook's owner to support dry runs.")
+        return refused.finding(check, what, Result.SKIPPED, "Ask the webhook's owner to support dry runs.")
     if response.reason is None and _TIMEOUT.search(error):
         fix = "Find the webhooks that do not respond. Repair them, or lower their timeoutSeconds."
-        return Finding(check, Result.FAILURE, f"The dry run of {what} timed out: {error}", fix)
+        return Outcome("The dry run of {} timed out: ", error).finding(check, what, Result.FAILURE, fix)
     if (missing := _MISSING.search(error)) is not None:
         words = re.split(r'[\s"]+', missing.group())
         if any(kind == missing.lastgroup and name in words for kind, name in context.unapplied):
             fix = "Apply that object from the manifest first, and run the check again."
-            return Finding(check, Result.SKIPPED, refused, fix)
-        return Finding(check, Result.FAILURE, refused, "Create the object that the message names, or correct its name.")
+            return refused.finding(check, what, Result.SKIPPED, fix)
+        return refused.finding(
+            check, what, Result.FAILURE, "Create the object that the message names, or correct its name."
+        )
     if "exceeded quota" in error and check in _QUOTA_WARNING_FIXES:
         # Quota is the last admission step, so every other policy has accepted the object.
         fix = _QUOTA_WARNING_FIXES[check]
-        return Finding(check, Result.WARNING, f"No quota is left for {what} at the moment: {error}", fix)
-    return Finding(check, Result.FAILURE, refused, _FIXES.get(response.reason, _OTHER_FIX))
+        return Outcome("No quota is left for {} at the moment: ", error).finding(check, what, Result.WARNING, fix)
+    return refused.finding(check, what, Result.FAILURE, _FIXES.get(response.reason, _OTHER_FIX))

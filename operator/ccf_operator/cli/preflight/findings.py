@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 
 from ccf_operator.api.obstacle_status import ObstacleReason
@@ -26,6 +26,26 @@ class Finding:
     result: Result
     message: str
     fix: str | None = None
+    outcome: Outcome | None = field(default=None, compare=False)
+    """The parts of the message, if it reports a request. The text output combines requests that ended alike."""
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """How a request ended. `{}` in `template` stands for what was requested, and `detail` follows it unchanged."""
+
+    template: str
+    detail: str = ""
+    node: str | None = None
+    """The running node that the request would change, if any."""
+
+    def about(self, what: str) -> str:
+        """Return the message for one request, or for several."""
+        return self.template.format(what) + self.detail
+
+    def finding(self, check: str, what: str, result: Result, fix: str | None = None) -> Finding:
+        """Return the finding for one request."""
+        return Finding(check, result, self.about(what), fix, self)
 
 
 @dataclass(frozen=True)
@@ -50,6 +70,6 @@ class Refused:
         """Return the finding of a check that needed the response."""
         if self.lacks_permission:
             fix = "Run the check as a user who has the permission that the message names."
-            return Finding(check, Result.SKIPPED, f"You lack a permission: {self.message}", fix)
+            return Outcome("You lack a permission: ", self.message).finding(check, "", Result.SKIPPED, fix)
         fix = "Resolve the error, and run the check again."
-        return Finding(check, Result.FAILURE, f"The check could not read what it needs: {self.message}", fix)
+        return Outcome("The check could not read what it needs: ", self.message).finding(check, "", Result.FAILURE, fix)

@@ -7,11 +7,12 @@ from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import dataclass
 
 from ccf_operator.cli.preflight.findings import Finding, Result
+from ccf_operator.cli.preflight.node_updates import describe_update
 from ccf_operator.cli.preflight.pod_purposes import PURPOSES, describe_pods
 
 _ALL_PODS = "pod.*"
-_LABEL_CHANGE = re.compile(r"a label change of pod ([a-z0-9-]+)")
 _POD_NAME = re.compile(r'\b(?:pods|Pod) "([^"]+)"')
+"""How the API server names a pod in its errors."""
 
 
 @dataclass(frozen=True)
@@ -38,23 +39,23 @@ def _partition(findings: Iterable[Finding], key: Callable[[Finding], Hashable]) 
     return list(parts.values())
 
 
-def _response(finding: Finding) -> tuple[str, str]:
-    """Return the ID and the message without what identifies a pod."""
-    if node := _LABEL_CHANGE.search(finding.message):
-        return finding.id, finding.message.replace(node[1], "")
-    if finding.id not in PURPOSES:
+def _response(finding: Finding) -> Hashable:
+    """Return the ID and the outcome without what identifies a pod."""
+    outcome = finding.outcome
+    if outcome is not None and outcome.node is not None:
+        return finding.id, outcome.template, outcome.detail.replace(outcome.node, "")
+    if outcome is None or finding.id not in PURPOSES:
         return finding.id, finding.message
-    message = finding.message.replace(describe_pods([finding.id]), "", 1)
-    name = _POD_NAME.search(message)
-    return _ALL_PODS, message.replace(name.group(1), "") if name else message
+    name = _POD_NAME.search(outcome.detail)
+    return _ALL_PODS, outcome.template, outcome.detail.replace(name[1], "") if name else outcome.detail
 
 
 def _line(alike: Sequence[Finding]) -> tuple[str, str]:
     """Describe all the pods, and quote the response for the first one."""
     first, checks = alike[0], list(dict.fromkeys(one.id for one in alike))
-    nodes = [node[1] for one in alike if (node := _LABEL_CHANGE.search(one.message))]
-    if len(nodes) > 1:
-        return first.id, _LABEL_CHANGE.sub(f"a label change of pods {', '.join(nodes)}", first.message, count=1)
-    if len(checks) == 1:
-        return first.id, first.message
-    return _ALL_PODS, first.message.replace(describe_pods([first.id]), describe_pods(checks), 1)
+    nodes = [one.outcome.node for one in alike if one.outcome is not None and one.outcome.node is not None]
+    if first.outcome is not None and len(nodes) > 1:
+        return first.id, first.outcome.about(describe_update(nodes))
+    if first.outcome is not None and len(checks) > 1:
+        return _ALL_PODS, first.outcome.about(describe_pods(checks))
+    return first.id, first.message

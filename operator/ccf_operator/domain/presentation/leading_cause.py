@@ -6,27 +6,36 @@ only the status.
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterable
+from collections.abc import Hashable, Iterable
 
 from ccf_operator.api.attempt_status import AttemptPhase, Candidate, CandidateResult
-from ccf_operator.api.obstacle_status import Obstacle
+from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.obstacles.tracking import NO_SPACE, obstacles_of
+from ccf_operator.domain.presentation.obstacle_advice import step_for
+from ccf_operator.domain.volumes.held_disks import is_attached_elsewhere
 
-_PARTICULARS = re.compile(r"\b(?:pvc|csi)-[0-9a-f-]{8,}|\d[\d,]* (?:more )?bytes|-[0-9a-f]{5}-\d+\b")
-"""The parts of a message that differ between objects with the same problem: IDs, sizes and the numbers of nodes."""
 _NOT_LOST = (None, CandidateResult.UNREACHABLE, CandidateResult.TIMED_OUT)
 
 
 def by_cause(obstacles: Iterable[Obstacle]) -> list[list[Obstacle]]:
-    """Group the obstacles that report the same problem about different objects. The order is kept."""
-    groups: dict[tuple[str, ...], list[Obstacle]] = {}
+    """Group the obstacles that have the same reason and need the same repair. The order is kept.
+
+    Their messages can differ, because a source can name each object's own disk or size in any form.
+    """
+    groups: dict[Hashable, list[Obstacle]] = {}
     for one in obstacles:
-        problem = _PARTICULARS.sub("", re.sub(rf"\b{re.escape(one.object_name)}\b", "", one.message))
-        groups.setdefault((one.source.value, one.reason, one.object_kind, problem), []).append(one)
+        groups.setdefault((one.source, one.reason, one.object_kind, _repair(one)), []).append(one)
     return list(groups.values())
+
+
+def _repair(one: Obstacle) -> Hashable:
+    """Return a value that is equal for the obstacles that one piece of advice covers."""
+    if one.reason == ObstacleReason.UNSCHEDULABLE:
+        return one.culprit is None  # The advice lists all hosts that may be down.
+    without_name = one.model_copy(update={"object": one.object_kind})
+    return step_for(without_name, namespace=""), is_attached_elsewhere(one)
 
 
 def obstacles_of_candidates(status: NetworkStatus, candidates: Iterable[Candidate]) -> list[Obstacle]:

@@ -26,7 +26,12 @@ def describe_obstacles(obstacles: Collection[Obstacle], *, quoted: int = QUOTED)
     """Name each cause and its objects once. The result is empty if there are no obstacles."""
     causes = by_cause(obstacles)
     sentences = [_quote(alike) for alike in causes[:quoted]] + [_name(alike) for alike in causes[quoted:]]
-    return join_sentences(*sentences, "See status.obstacles for details." if len(causes) > quoted else None)
+    omits_messages = len(causes) > quoted or not all(map(_have_one_message, causes))
+    return join_sentences(*sentences, "See status.obstacles for details." if omits_messages else None)
+
+
+def _have_one_message(alike: Sequence[Obstacle]) -> bool:
+    return len({one.message for one in alike}) == 1
 
 
 def _name(alike: Sequence[Obstacle]) -> str:
@@ -37,9 +42,9 @@ def _quote(alike: Sequence[Obstacle]) -> str:
     worst = max(alike, key=lambda one: one.missing_bytes or 0)
     # The scheduler appends why no preemption helps, which only repeats its reasons.
     quote = worst.message.partition(" preemption: ")[0]
-    if all(one.message == worst.message for one in alike):
+    if _have_one_message(alike):
         return f"{_name(alike)}: {quote}"
-    return f"{_name(alike)}. For {worst.object_name}, it reports: {quote}"
+    return f"{_name(alike)}, and the messages differ. For {worst.object_name}, it reports: {quote}"
 
 
 def add_obstacles(message: str, obstacles: Collection[Obstacle], *, quoted: int = QUOTED) -> str:
@@ -47,7 +52,8 @@ def add_obstacles(message: str, obstacles: Collection[Obstacle], *, quoted: int 
 
     Comparing text is safe here, because the result affects only the wording and no decision.
     """
-    new = [one for one in obstacles if one.message.strip() not in message]
+    unquoted = (one for alike in by_cause(obstacles) if _quote(alike) not in message for one in alike)
+    new = [one for one in unquoted if one.message.strip() not in message]
     return join_sentences(message, describe_obstacles(new, quoted=quoted)) if new else message
 
 

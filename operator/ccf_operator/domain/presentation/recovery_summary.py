@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 
 from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult
@@ -269,8 +268,7 @@ def _describe_failures(context: ReadOnlyContext) -> list[str]:
     volumes: dict[str, list[str]] = {}
     for one in _failed_candidates(context.attempt):
         if one.result is not CandidateResult.UNREACHABLE or not obstacles_of_candidates(context.status, [one]):
-            cause = re.sub(r"^Node \S+ did not start", "The node did not start", one.detail or "")
-            volumes.setdefault(cause, []).append(one.volume)
+            volumes.setdefault(one.detail or "", []).append(one.volume)
     return [
         join_sentences(f"No usable ledger was recovered from {listed('volume', alike)}.", cause)
         for cause, alike in volumes.items()

@@ -106,7 +106,7 @@ def gather_result(draft: Draft, candidate: Candidate, record: NodeRecord) -> Non
     elif has_waited_too_long(record, draft.spec.recovery, draft.now):
         # A pod that never starts shows nothing about the ledger, so it does not count as a try. The next node gets
         # twice as long to start, but the other candidates do not wait for that node.
-        why = join_sentences(f"Node {record.name} did not start: {describe_state(record.state)}")
+        why = join_sentences(f"The node did not start: {describe_state(record.state)}")
         record_result(draft, candidate, Judgement(CandidateResult.UNREACHABLE, why))
         candidate.unstarted += 1
         candidate_changes.detach_node(candidate, retry_at=draft.now)

@@ -93,7 +93,7 @@ def _held_disk(context: ReadOnlyContext, waiting: NodeRecord) -> HeldDisk | None
         holders = holders[:1]  # The first Node normally still has the disk, so the later ones only waited for it.
     last = holders[-1]
     reports = list(_storage_obstacles(context, waiting))
-    obstacle = next((one for one in reports if _is_attached_elsewhere(one)), None)
+    obstacle = next((one for one in reports if is_attached_elsewhere(one)), None)
     # Kubernetes writes that Event once, and only for a scheduled pod.
     is_likely = not reports and was_lost_with_its_host(last.record) and _waits_for_zonal_disk(context, waiting)
     if obstacle is None and not is_likely:
@@ -135,7 +135,8 @@ def _storage_obstacles(context: ReadOnlyContext, waiting: NodeRecord) -> Iterato
             yield one
 
 
-def _is_attached_elsewhere(obstacle: Obstacle) -> bool:
+def is_attached_elsewhere(obstacle: Obstacle) -> bool:
+    """Return whether Kubernetes reports that a disk does not attach because another Node has it."""
     return obstacle.reason == ObstacleReason.FAILED_ATTACH_VOLUME and _ATTACHED_ELSEWHERE in obstacle.message
 
 

@@ -5,14 +5,16 @@ from collections.abc import Sequence
 import pytest
 
 from ccf_operator.api.attempt_status import CandidateResult
-from ccf_operator.api.obstacle_status import Obstacle, ObstacleSource
+from ccf_operator.api.obstacle_status import ExpansionState, Obstacle, ObstacleSource
 from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
 from ccf_operator.domain.obstacles import tracking
 from ccf_operator.domain.presentation import obstacles
+from ccf_operator.domain.presentation.leading_cause import by_cause
 from support.domain import given
 from support.domain.given import at
 
 API, SCHEDULER, KUBELET = ObstacleSource.API_SERVER, ObstacleSource.SCHEDULER, ObstacleSource.KUBELET
+STORAGE = ObstacleSource.STORAGE
 
 
 def obstacle(
@@ -74,19 +76,36 @@ def test_a_message_is_unchanged_without_a_new_obstacle() -> None:
 
 
 def test_each_cause_is_named_with_its_objects_and_only_the_first_two_are_quoted(wording) -> None:
-    standing = [obstacle("Pod a"), obstacle("Pod b"), obstacle("Pod c"), obstacle(said="x"), obstacle(said="y")]
+    standing = [obstacle("Pod a"), obstacle("Pod b"), obstacle("Pod c"), obstacle(reason="X"), obstacle(reason="Y")]
     described = obstacles.describe_obstacles(standing)
-    assert (described.count("FailedMount"), described.count(":")) == (3, 2)
+    assert (described.count("Obstacle"), described.count(":")) == (3, 2)
     assert "Pods a, b, c" in described
     assert described == wording
 
 
-def test_messages_that_differ_only_in_their_object_are_quoted_once() -> None:
-    said = "0/3 nodes are available: {} needs 1,024 more bytes. preemption: not helpful"
-    standing = [obstacle(f"Pod {name}", said=said.format(name)) for name in ("first", "second")]
-    described = obstacles.describe_obstacles(standing)
-    assert (described.count("are available"), "Pods first, second" in described) == (1, True)
-    assert "preemption" not in described
+def test_messages_that_name_their_own_disks_are_quoted_once_and_attributed() -> None:
+    standing = [obstacle(f"Pod {name}", said=f"vol-{name} is denied. preemption: not helpful") for name in "abc"]
+    described = obstacles.add_obstacles("", standing)
+    assert described == (
+        "Obstacle FailedMount affects Pods a, b, c, and the messages differ. For a, it reports: vol-a is denied. "
+        "See status.obstacles for details."
+    )
+    assert obstacles.add_obstacles(described, standing) == described
+
+
+@pytest.mark.parametrize(
+    ("source", "reason", "first", "second"),
+    [
+        (API, "WebhookFailed", {"message": 'webhook "one" is down'}, {"message": 'webhook "two" is down'}),
+        (STORAGE, "FailedAttachVolume", {"message": "Volume is already "}, {"message": "denied"}),
+        (STORAGE, "VolumeTooFull", {"expansion": ExpansionState.NOT_ALLOWED}, {}),
+        (SCHEDULER, "Cordoned", {"culprit": "m0"}, {"culprit": "m1"}),
+        (SCHEDULER, "Unschedulable", {"culprit": "m0"}, {}),
+    ],
+)
+def test_obstacles_that_need_different_repairs_are_different_causes(source, reason, first, second) -> None:
+    one, other = (obstacle(about, source, reason) for about in ("Pod a", "Pod b"))
+    assert len(by_cause([one.model_copy(update=first), other.model_copy(update=second)])) == 2
 
 
 def test_advice_addresses_the_first_obstacle() -> None:

@@ -8,7 +8,6 @@ from ccf_operator.api.status import Phase
 from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.domain.recovery.tokens import attempt_token
 from ccf_operator.kube.parsing import decision_view
-from ccf_operator.model.digests import digest
 from model.world import UID, World
 
 
@@ -127,24 +126,6 @@ def test_loss_that_grows_after_approval_requires_a_new_approval(wording) -> None
     assert awaiting_approval(world).winner is None
     assert awaiting_approval(world).approval.decision in world.status.message
     assert world.status.message == wording
-
-
-def test_approval_token_of_an_earlier_release_stays_valid() -> None:
-    """Version 0.1.0 derived the token from the text that described the possible loss."""
-    world = with_possible_loss()
-    attempt = awaiting_approval(world)
-    best = best_candidate(attempt)
-    assert best is not None
-    attempt.possible_loss = [
-        "the last committed configuration has 3 nodes: only the whole ledgers of 2 of them show that nothing committed "
-        "is missing, 1 could be recovered"
-    ]
-    shown = digest([best.volume, str(best.tx_id), *attempt.possible_loss], length=8)
-    attempt.token = f"{attempt_token(UID, attempt)}-{shown}"
-    world.decide(Action.APPROVE, attempt.token)
-    world.settle()
-    assert winner_of(world).volume == best.volume
-    assert len(approved_loss(world)) == 1
 
 
 def test_approval_with_the_same_loss_text_but_another_token_does_not_apply() -> None:

@@ -12,14 +12,13 @@ import pytest
 from ccf_operator.api.attempt_status import Attempt, AttemptResult
 from ccf_operator.api.compatibility import from_stored
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.api.status import NetworkStatus, Phase
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import ConsensusConfig, ConsensusDetails, NodeAnswers
 from ccf_operator.ccf.states import ServiceState, StartupState
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import DeletePod
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.recovery.tokens import token_belongs_to_attempt
-from support.domain import given
 from support.domain.given import START, UID, answers, claim, labels_of, machine, observation, pod
 
 RELEASED_STATUSES: dict[str, Any] = json.loads((Path(__file__).parents[1] / "api" / "statuses_before.json").read_text())
@@ -103,16 +102,3 @@ def test_the_attempt_of_an_earlier_operator_succeeds() -> None:
     assert (after.attempt, after.recoveries) == (None, before.recoveries + 1)
     assert [(past.number, past.result) for past in after.history] == [(before.attempt.number, AttemptResult.SUCCEEDED)]
     assert after.counters.next_attempt == before.counters.next_attempt
-
-
-def test_network_with_an_unresponsive_node_stays_degraded_after_the_upgrade() -> None:
-    """Version 0.1.0 stored the quorum evidence only as text."""
-    nodes = [given.record(name, joined_at=given.START, serving=True) for name in "abc"]
-    status = given.status(*nodes, configuration=given.configuration("a", "b", "c"))
-    responses = given.quorum("a", "b", members=("a", "b", "c"))
-    for seconds in range(0, 120, 5):
-        status = decide(given.observation(status, after=seconds, answers=responses)).status
-    assert status.phase is Phase.DEGRADED
-    for evidence in status.quorum.evidence:
-        evidence.state = evidence.primary = None
-    assert decide(given.observation(status, after=120, answers=responses)).status.phase is Phase.DEGRADED

@@ -29,14 +29,6 @@ from ccf_operator.domain.sentences import join_sentences
 
 _NO_QUORUM = "The operator sees no quorum."
 
-_LEGACY_STATES = {
-    "not known to the operator": Participation.NO_RECORD,
-    "no answer": Participation.SILENT,
-    "answers, takes no part yet": Participation.NOT_JOINED,
-    "answers, sees no primary": Participation.NO_PRIMARY,
-    "answers, leads": Participation.PRIMARY,
-}
-
 
 def judge_service_loss(context: ReadOnlyContext, observed: ServiceView) -> QuorumLoss:
     """Return whether this reconcile alone proves that the open service has lost its quorum."""
@@ -78,7 +70,7 @@ def judge_quorum(context: ReadOnlyContext, observed: ServiceView, loss: QuorumLo
     window.
     """
     before = context.status.quorum
-    evidence = _with_earlier_times(context.status, before.evidence, _evidence(context, observed))
+    evidence = _with_earlier_times(before.evidence, _evidence(context, observed))
     unseen_since = None if observed.primary is not None else before.unseen_since or context.now
     if unseen_since is None:
         missing = [one.node for one in evidence if _is_missing(context, observed, one)]
@@ -110,21 +102,6 @@ def verdict_events(before: QuorumStatus, quorum: QuorumStatus) -> Iterator[Event
     if quorum.verdict is before.verdict or (before.verdict, quorum.verdict) == (Verdict.UNKNOWN, Verdict.HEALTHY):
         return
     yield Event(EventReason(f"Quorum{quorum.verdict}"), quorum.message, warning=quorum.verdict is not Verdict.HEALTHY)
-
-
-def is_same_participation(status: NetworkStatus, stored: str, current: QuorumEvidence) -> bool:
-    """Return whether a description that the first 0.1.0 release stored means the same as the current evidence.
-
-    That release stored no `state`. The match keeps an upgrade from restarting the quorum loss window. The strings are
-    stored data, and must not change.
-    """
-    if current.state is Participation.ENDED:
-        return stored.startswith("ended: ")
-    if current.state is Participation.NOT_REPORTED:
-        return stored.startswith("no answer; ")
-    if current.state is Participation.BACKUP:
-        return stored == f"answers, follows {status.node_title(current.primary or '')}"
-    return _LEGACY_STATES.get(stored) is current.state
 
 
 def _describe_unresponsive(context: ReadOnlyContext) -> str:
@@ -187,8 +164,7 @@ def _participation(context: ReadOnlyContext, observed: ServiceView, node: str) -
         unreported = unreported_state(record, context.pod(record))
         if unreported is not None:
             return Participation.NOT_REPORTED, join_sentences("The node does not respond.", unreported)
-        # The kubectl plugin of the first 0.1.0 release compares this text, so it must not change.
-        return Participation.SILENT, "no answer"
+        return Participation.SILENT, "The node does not respond."
     primary = answers.consensus.primary_id
     if primary is None:
         return Participation.NO_PRIMARY, "The node responds but sees no primary."
@@ -197,14 +173,10 @@ def _participation(context: ReadOnlyContext, observed: ServiceView, node: str) -
     return Participation.BACKUP, f"The node is a backup of {context.status.node_title(primary)}."
 
 
-def _with_earlier_times(
-    status: NetworkStatus, before: list[QuorumEvidence], after: Iterable[QuorumEvidence]
-) -> list[QuorumEvidence]:
+def _with_earlier_times(before: list[QuorumEvidence], after: Iterable[QuorumEvidence]) -> list[QuorumEvidence]:
     """Return the evidence `after`. A node whose participation has not changed keeps its time from `before`."""
 
     def is_unchanged(old: QuorumEvidence, new: QuorumEvidence) -> bool:
-        if old.state is None:
-            return is_same_participation(status, old.observation, new)
         return (old.state, old.primary) == (new.state, new.primary)
 
     def since(new: QuorumEvidence) -> datetime:

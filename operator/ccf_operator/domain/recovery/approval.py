@@ -38,7 +38,7 @@ from ccf_operator.domain.recovery.data_loss.coverage import unread_archive
 from ccf_operator.domain.recovery.data_loss.findings import DiskDoubt, LaterServiceLost, LossAssessment
 from ccf_operator.domain.recovery.data_loss.verdict import describe_late_write
 from ccf_operator.domain.recovery.standing_approval import Covered, NotCovered, deleted_hosts, judge_standing_approval
-from ccf_operator.domain.recovery.tokens import choice_token, earlier_choice_token
+from ccf_operator.domain.recovery.tokens import choice_token
 from ccf_operator.domain.recovery.transitions import AttemptState
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.spec_digests import restore_digest
@@ -75,11 +75,10 @@ def may_be_required(context: ReadOnlyContext) -> bool:
 
 
 def current_approval(uid: str, attempt: Attempt, assessment: LossAssessment) -> Approval | None:
-    """Return the attempt's approval if it covers this exact choice. Tokens of earlier releases also count."""
+    """Return the attempt's approval if it covers this exact choice."""
     if attempt.approval is None:
         return None
-    tokens = choice_token(uid, attempt, assessment), earlier_choice_token(uid, attempt, assessment)
-    return attempt.approval if attempt.approval.token in tokens else None
+    return attempt.approval if attempt.approval.token == choice_token(uid, attempt, assessment) else None
 
 
 def standing_approval(context: ReadOnlyContext, best: Candidate, assessment: LossAssessment) -> Approval | None:

@@ -8,8 +8,7 @@ from __future__ import annotations
 from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.nodes.signs_of_life import nodes_seen_alive
-from ccf_operator.domain.recovery.data_loss.findings import DiskDoubt, LossAssessment
-from ccf_operator.domain.recovery.data_loss.frozen_wording import frozen_sentences
+from ccf_operator.domain.recovery.data_loss.findings import LossAssessment
 from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.model.digests import digest
 
@@ -34,20 +33,6 @@ def choice_token(uid: str, attempt: Attempt, assessment: LossAssessment) -> str:
     best = best_candidate(attempt)
     what = [best.volume, best.tx_id] if best is not None else []
     return f"{attempt_token(uid, attempt)}-{_digest(what, assessment.canonical())}"
-
-
-def earlier_choice_token(uid: str, attempt: Attempt, assessment: LossAssessment) -> str | None:
-    """Return the approval token that the first 0.1.0 release showed for the same candidate and possible data loss.
-
-    That release computed the digest from the text that describes the loss. The operator still accepts this token, so
-    that an approval given before or during an operator upgrade stays valid. Return None for a loss that the release
-    could not show.
-    """
-    if any(map(assessment.has_doubt, (DiskDoubt.OWN_VM, DiskDoubt.WRITES_MISSING, DiskDoubt.SINGLE_NODE))):
-        return None
-    best = best_candidate(attempt)
-    what = [best.volume, str(best.tx_id)] if best is not None else []
-    return f"{attempt_token(uid, attempt)}-{_digest(*what, *frozen_sentences(assessment))}"
 
 
 def two_services_token(uid: str, attempt: Attempt, recovered: str) -> str:

@@ -245,10 +245,6 @@ class LossAssessment:
         """Whether a committed transaction is known to be missing."""
         return any(isinstance(finding, _KNOWN_COMMITS) for finding in self.findings)
 
-    def has_doubt(self, doubt: DiskDoubt) -> bool:
-        """Return whether a ledger fails to count for this reason."""
-        return any(doubt in dict(found.doubts) for found in self.findings if isinstance(found, TooFewLedgers))
-
     def canonical(self) -> list[list[object]]:
         """Return the findings as JSON values for a digest: the kind of each finding, followed by its fields."""
         return [[finding.kind, *astuple(finding)] for finding in self.findings]

@@ -53,12 +53,6 @@ def test_commands_from_the_status_use_the_selected_cluster(written: str, shown: 
     assert advised(f"Run:\n{written}") == [shown]
 
 
-def test_advice_of_a_previous_operator_release_shows_the_command_that_it_omits() -> None:
-    assert advised("members: propose and vote", "kubectl ccf open bank -n default") == [
-        "kubectl ccf open bank --context x --namespace default"
-    ]
-
-
 @pytest.mark.parametrize(
     "governance", [None, KNOWN, *(KNOWN.model_copy(update={"proposals": p}) for p in ([], [STUCK]))]
 )

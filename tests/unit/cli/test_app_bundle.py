@@ -4,15 +4,12 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
-from unittest.mock import AsyncMock, Mock
 
 import pytest
 
 from ccf_operator.ccf.governance import messages
 from ccf_operator.cli.app import run
-from ccf_operator.cli.changes.application import DeployApp
 from ccf_operator.cli.errors import Exit
-from ccf_operator.cli.governance import proposal_messages
 from ccf_operator.cli.governance.proposal_file import check_prepared, read_proposal
 from ccf_operator.constitution import engine
 from support.consortium.members import generate_member
@@ -253,12 +250,3 @@ def test_total_size_is_refused_before_a_file_is_read(deploy, capsys):
     assert "total size" in deploy({}, code=Exit.USAGE).err
     assert run(["constitution", "check", "src"]) == Exit.USAGE
     assert "total size" in capsys.readouterr().err
-
-
-@pytest.mark.parametrize("state", ["Open", "Withdrawn"])
-async def test_deploy_joins_an_older_plugins_open_proposal_without_forwarding(tmp_path, monkeypatch, state):
-    older = {"name": "set_js_app", "args": {"bundle": bundle_with(SOURCE)}}
-    (tmp_path / "p.json").write_text(json.dumps({"actions": [older]}))
-    monkeypatch.setattr(proposal_messages, "proposals", AsyncMock(return_value=[Mock(state=state, actions=[older])]))
-    change = await DeployApp(tmp_path / "p.json").change(Mock(), dry_run=False)
-    assert (await change.resolve(Mock()) == older) == (state == "Open")

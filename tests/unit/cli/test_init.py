@@ -230,9 +230,8 @@ def test_damaged_key_of_one_member_is_refused_before_another_gets_a_key():
 
 
 @pytest.mark.parametrize("edit", ["", "// changed"])
-@pytest.mark.parametrize("commit", ["d4580347", "4b484d2e"])
-def test_create_keeps_only_the_unchanged_constitution_of_an_earlier_release(kubectl, tmp_path, commit, edit):
-    source = "operator/ccf_operator/constitution/default"
+def test_create_keeps_only_the_unchanged_constitution_of_an_earlier_release(kubectl, tmp_path, edit):
+    commit, source = "4b484d2e", "operator/ccf_operator/constitution/default"
     released = {file.name: file.read_text() + edit for file in (unpack(commit, tmp_path, source) / source).iterdir()}
     kubectl.put("configmap", {"metadata": {"name": "bank-constitution"}, "data": released})
     admit_dry_runs(kubectl)

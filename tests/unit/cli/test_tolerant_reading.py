@@ -132,8 +132,7 @@ def test_abort_ignores_unknown_spec_fields_but_refuses_unknown_saved_settings(wo
     assert refused.value.why == wording
 
 
-def test_the_json_output_keeps_its_deprecated_keys() -> None:
+def test_the_json_output_names_foreign_pods() -> None:
     observed = phases.observe(phases.running(), "bank-fork")
     shown = document(Observation(observed.network, {}))
-    assert shown["strangers"] == shown["foreignPods"] == ["bank-fork"]
-    assert [node["fit"] for node in shown["status"]["nodes"]] == [True] * 3
+    assert shown["foreignPods"] == ["bank-fork"]

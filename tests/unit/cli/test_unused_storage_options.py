@@ -24,17 +24,9 @@ def command(request, tmp_path, monkeypatch):
     return [verb, "bank", "--dry-run", *place, f"{scheme}://kept"]
 
 
-def test_released_options_cause_a_warning_and_change_nothing(command, capsys) -> None:
-    options = ["--endpoint", "--region", "--secret", "--service-account"]
+def test_options_for_object_storage_are_refused(command, capsys) -> None:
     assert run(command) == Exit.DONE
-    plain = capsys.readouterr()
-    assert run([*command, *(f"{option}=x" for option in options)]) == Exit.DONE
-    warned = capsys.readouterr()
-    assert (warned.out, plain.err) == (plain.out, "")
-    assert [option for option in options if option in warned.err] == options
-
-
-def test_newer_options_are_refused(command, capsys) -> None:
-    for option in ("--virtual-hosted", "--storage-account=x", "--proxy=http://proxy.example", "--proxy-secret=x"):
+    valued = ("endpoint", "region", "secret", "service-account", "storage-account", "proxy", "proxy-secret")
+    for option in ("--virtual-hosted", *(f"--{name}=x" for name in valued)):
         assert run([*command, option]) == Exit.USAGE
-        assert option.partition("=")[0] in capsys.readouterr().err
+        assert f"{option.partition('=')[0]} cannot be used with" in capsys.readouterr().err

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-from contextlib import suppress
 from pathlib import Path
 from typing import Annotated, TypeVar
 
@@ -115,7 +114,7 @@ def _write(saved: SavedKeys) -> None:
 
 
 def _read(network: dict[str, str]) -> SavedKeys:
-    """Return the network's record, or else that of release 0.3.0."""
+    """Return the network's record, or else the one that an earlier release named without the cluster."""
     for file in (_file(network), _shared_file(network)):
         if (saved := read_record(file, SavedKeys, SAVED_KEYS)) and saved.network.items() <= network.items():
             return saved
@@ -136,13 +135,7 @@ def _directory() -> Path:
 
 
 def _file(network: dict[str, str]) -> Path:
-    """Prefer the file that release 0.3.0 also uses, unless it may belong to another cluster."""
-    own = _directory() / f"{digest(network)}.json"
-    with suppress(Failure):
-        shared = read_record(_shared_file(network), SavedKeys, SAVED_KEYS)
-        if shared is not None and shared.network != network:
-            return own
-    return own if own.exists() else _shared_file(network)
+    return _directory() / f"{digest(network)}.json"
 
 
 def _shared_file(network: dict[str, str]) -> Path:

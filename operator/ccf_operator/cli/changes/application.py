@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from copy import deepcopy
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated
@@ -10,14 +9,12 @@ from typing import Annotated
 import typer
 
 from ccf_operator.ccf.governance import messages
-from ccf_operator.ccf.governance.equivalence import are_equivalent
 from ccf_operator.ccf.governance.messages import Action
-from ccf_operator.ccf.states import VotingState
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.arguments.user_files import name_of
 from ccf_operator.cli.changes.change import Change
 from ccf_operator.cli.display.terminal import note, warn
-from ccf_operator.cli.governance import app_bundle, proposal_messages
+from ccf_operator.cli.governance import app_bundle
 from ccf_operator.cli.governance.app_check import warn_about_fault
 from ccf_operator.cli.governance.proposal_file import checked_actions
 from ccf_operator.cli.sessions.session import Session
@@ -48,14 +45,11 @@ class DeployApp:
         path = app_bundle.locate_app(self.path)
         if path != self.path:
             note(f"Using the build in {path}.")
-        original = app_bundle.read_app(path, self._refuse_or_warn)
-        [action] = checked_actions([deepcopy(original)], name_of(path), self._refuse_or_warn)
+        stated = app_bundle.read_app(path, self._refuse_or_warn)
+        [action] = checked_actions([stated], name_of(path), self._refuse_or_warn)
         _check_size(action, path)
 
         async def resolve(session: Session) -> Action:
-            # The check adds `forwarding_required`, but an older plugin does not. Join its proposal, if it is open.
-            if action != original and await _has_open_proposal(session, original):
-                return original
             return action
 
         return Change(resolve=resolve, stated_action=action, is_checked=True)
@@ -76,10 +70,3 @@ def _check_size(action: Action, path: Path) -> None:
             f"The proposal has {size / limits.MIB:.1f} MB. CCF refuses it or closes the connection unless "
             "spec.clientInterface.httpConfiguration.maxBodySize is larger. The default is 1MB."
         )
-
-
-async def _has_open_proposal(session: Session, action: Action) -> bool:
-    return any(
-        proposal.state == VotingState.OPEN and are_equivalent(proposal.actions, [action])
-        for proposal in await proposal_messages.proposals(session)
-    )

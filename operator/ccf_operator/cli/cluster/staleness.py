@@ -197,11 +197,10 @@ def _compare_answers(
 def _lacks_followers(network: Network) -> bool:
     """Return whether a standby runs fewer follower pods than its status counts."""
     status = network.status
-    if status.reason != Reason.FOLLOWING:
+    if status.reason != Reason.FOLLOWING or status.standby is None:
         return False
-    counted = status.standby.ready.partition("/")[0] if status.standby is not None else ""
-    expected = int(counted) if counted.isdecimal() else 1  # Previous operator releases store no count.
-    return sum(pod.is_follower and pod.running for pod in network.pods.values()) < expected
+    counted = status.standby.ready.partition("/")[0]
+    return counted.isdecimal() and sum(pod.is_follower and pod.running for pod in network.pods.values()) < int(counted)
 
 
 def _has_opened(status: NetworkStatus, own_answers: Mapping[str, NodeAnswers]) -> bool:

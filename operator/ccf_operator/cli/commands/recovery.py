@@ -208,7 +208,6 @@ async def adopt(kubectl: Kubectl, name: NetworkName, deciding: DecidingOptions, 
     await _decide(kubectl, name, lambda network: decisions.adopt_decision(network, volume, deciding.reason), deciding)
 
 
-@recovery.command("disown", hidden=True)  # the name in release 0.1.0
 @recovery.command("ignore")
 @on_cluster
 async def ignore(kubectl: Kubectl, name: NetworkName, deciding: DecidingOptions) -> None:

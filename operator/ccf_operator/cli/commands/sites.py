@@ -71,7 +71,7 @@ async def switchover(
     decision = decisions.switchover_decision(network, to_site, deciding.reason)
     effects = [
         "The operator stops all nodes. It hands the ledger over only if it finds no committed transaction missing.",
-        "The operator may be unable to check the standby if a site has run version 0.3.0, or the storage is immutable. "
+        "The operator may be unable to check the standby if the storage is immutable. "
         f"Check that a Ready standby has exactly the site name {to_site}, and may write to the bucket.",
     ]
     question = f"Stop the service and move it to site {to_site}?"

@@ -12,7 +12,6 @@ from typing import Annotated, Any
 import typer
 from rich.console import RenderableType
 
-from ccf_operator.api.compatibility import with_deprecated_fields
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import Phase
 from ccf_operator.ccf.node_responses import NodeAnswers
@@ -133,18 +132,16 @@ def _render(observation: Observation, *, verbose: bool) -> RenderableType:
 def document(observation: Observation) -> dict[str, Any]:
     """Return the status, the node responses and the governance state for JSON or YAML output."""
     network, now = observation.network, datetime.now(UTC)
-    foreign_pods = sorted(pod.name for pod in network.foreign_pods)
     found = {
         "network": network.name,
         "namespace": network.namespace,
         "uid": network.uid,
-        "status": with_deprecated_fields(network.status.model_dump(mode="json", by_alias=True, exclude_none=True)),
+        "status": network.status.model_dump(mode="json", by_alias=True, exclude_none=True),
         "nodes": {
             name: _answers(answers, network.status.node(name))
             for name, answers in sorted(observation.node_answers.items())
         },
-        "foreignPods": foreign_pods,
-        "strangers": list(foreign_pods),  # deprecated
+        "foreignPods": sorted(pod.name for pod in network.foreign_pods),
         **staleness_fields(network, judge_staleness(network, observation.node_answers, now), now),
     }
     if (archive := network.archive) is not None:

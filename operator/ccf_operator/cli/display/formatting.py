@@ -44,10 +44,7 @@ def clock(moment: datetime) -> str:
 
 
 def sentence(text: str) -> str:
-    """Capitalize the text, unless it starts with an object name or a command.
-
-    Previous operator releases write status text that starts in lower case.
-    """
+    """Capitalize the text, unless it starts with an object name or a command."""
     first = text.partition(" ")[0]
     return text[:1].upper() + text[1:] if first.isalpha() and first not in ("kubectl", "echo") else text
 

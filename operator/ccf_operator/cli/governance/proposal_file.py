@@ -62,7 +62,7 @@ def read_ballot(file: Path) -> str:
 
 
 def check_prepared(request: Request, name: str) -> None:
-    """Raise Failure if a prepared proposal or ballot is invalid. An older plugin may have prepared it unchecked."""
+    """Raise Failure if a prepared proposal or ballot is invalid. Its file may have been edited."""
     check = {MessageType.PROPOSAL: _actions_in, MessageType.BALLOT: _script_in}.get(request.type)
     if check is not None:
         with refusing_bad_input():

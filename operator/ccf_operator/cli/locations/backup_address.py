@@ -14,7 +14,6 @@ from pydantic import ValidationError
 
 from ccf_operator.api import backup_location
 from ccf_operator.api.cel_rules import PATTERNS
-from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.inputs.server_urls import check_server_url
 from ccf_operator.inputs.user_text import BadInput
@@ -26,7 +25,6 @@ _ENDPOINT_EXAMPLES = {
     "az": "https://myaccount.blob.core.windows.net",
     "gs": "https://storage.googleapis.com",
 }
-_IGNORED_BY_EARLIER_RELEASES = ("--endpoint", "--region", "--secret", "--service-account")
 
 Endpoint = Annotated[
     str | None,
@@ -178,16 +176,10 @@ class ListingOptions(StorageOptions):
 
 
 def check_unused_options(address: str, options: StorageOptions) -> None:
-    """Handle options for object storage that were given with the address of a PVC or a VolumeSnapshot.
-
-    Options that earlier releases ignored cause a warning. Raises Failure for the others.
-    """
-    scheme = address.partition("://")[0]
-    given = [f"--{one.name.replace('_', '-')}" for one in fields(StorageOptions) if getattr(options, one.name)]
-    if refused := [option for option in given if option not in _IGNORED_BY_EARLIER_RELEASES]:
-        raise _does_not_apply(refused[0], scheme)
-    for option in given:
-        warn(f"{option} is ignored, because it does not apply to {scheme}:// addresses.")
+    """Raise Failure if an option for object storage was given with the address of a PVC or a VolumeSnapshot."""
+    for option in fields(StorageOptions):
+        if getattr(options, option.name):
+            raise _does_not_apply(f"--{option.name.replace('_', '-')}", address.partition("://")[0])
 
 
 def location(address: str, options: StorageOptions) -> dict[str, Any]:

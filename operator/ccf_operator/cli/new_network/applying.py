@@ -19,8 +19,8 @@ from ccf_operator.cli.preflight.findings import Result
 from ccf_operator.cli.preflight.installation import judge_operator, watching
 from ccf_operator.model import labels
 
-_RELEASED_CONSTITUTIONS = ("39e28636d9f2c80150b7b4700b7ff936", "55f1d1b5f293c9d49fefb4a9259263c3")
-"""The digests of the built-in constitution of release 0.3.0, and of releases 0.4.0 to 0.8.0."""
+_PREVIOUS_CONSTITUTION = "55f1d1b5f293c9d49fefb4a9259263c3"
+"""The digest of the built-in constitution of releases 0.4.0 to 0.8.0."""
 
 
 async def require_operator(kubectl: Kubectl, namespace: str) -> list[OperatorPod]:
@@ -48,7 +48,7 @@ async def refuse_other_network(kubectl: Kubectl, blueprint: Blueprint) -> None:
 async def with_applied_constitution(kubectl: Kubectl, blueprint: Blueprint) -> Blueprint:
     """Keep the built-in constitution that an earlier release applied. Its ConfigMap outlives a deleted network."""
     applied = (await kubectl.get("configmap", f"{blueprint.name}-constitution") or {}).get("data", {})
-    is_released = digest(applied) in _RELEASED_CONSTITUTIONS
+    is_released = digest(applied) == _PREVIOUS_CONSTITUTION
     return replace(blueprint, constitution=dict(sorted(applied.items()))) if is_released else blueprint
 
 

@@ -90,8 +90,6 @@ def _advise(network: Network, next_step: str, *, reviews_first: bool) -> list[Te
         if status.is_standby:
             automatic = _FOLLOWING if status.reason == Reason.FOLLOWING else "If this state lasts, follow the runbook."
         return _adapted(text or automatic or _nothing_to_do(status), network)
-    if required.command is not None and "kubectl " not in status.next_step:  # previous releases can omit it
-        text += f"\n{required.command}"
     parts: list[Text | Commands] = [
         Text(f"For {MEMBERS if required.actor is Actor.MEMBERS else ON_CALL}:", style="ask")
     ]

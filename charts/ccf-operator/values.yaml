@@ -126,9 +126,6 @@ deletionProtection:
   # reason, `helm upgrade` keeps the policies but adds no missing one, unless you set `Always`. The policies remain
   # until you delete them.
   policies: Auto
-  # Deprecated. If true, `helm upgrade` adds missing policies with `Auto`. The policies protect the CRD with either
-  # value. To delete the CRD, annotate it with ccf.dev/allow-deletion=true.
-  crd: false
 
 uninstallGuard:
   # Make `helm uninstall` fail while CCFNetworks exist. To skip the check, run `helm uninstall --no-hooks`. That can

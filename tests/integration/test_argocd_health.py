@@ -10,7 +10,7 @@ import yaml
 
 from ccf_operator.api.crd import INITIAL_STATUS, definitions
 from hack.argocd_health import RULES
-from support.domain.backups.health_cases import OTHER_KINDS, RELEASED_CASES
+from support.domain.backups.health_cases import OTHER_KINDS
 from support.domain.health_cases import CASES, Case, object_of
 from support.programs.go_programs import build_program, evaluate
 
@@ -64,14 +64,6 @@ def test_bundled_argo_cd_test_data_passes_and_covers_every_health_status(argocd:
 def test_backups_schedules_and_decisions_have_the_same_health_as_in_kstatus(argocd: Path, name: str) -> None:
     of, expected = OTHER_KINDS[name]
     assert health(argocd, of)["status"] == FROM_KSTATUS[expected]
-
-
-@pytest.mark.parametrize("name", RELEASED_CASES)
-def test_status_of_a_released_operator_has_the_same_health(argocd: Path, name: str) -> None:
-    of, expected = RELEASED_CASES[name]
-    conditions = [one for one in of["status"].get("conditions", []) if one["type"] not in ("Reconciling", "Stalled")]
-    status = of["status"] | {"observedGeneration": None, "conditions": conditions}
-    assert health(argocd, of | {"status": status})["status"] == FROM_KSTATUS[expected]
 
 
 def test_every_kind_is_progressing_before_its_first_reconcile(argocd: Path) -> None:

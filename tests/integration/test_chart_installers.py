@@ -103,10 +103,9 @@ def test_release_with_policies_keeps_managing_them(release: Release, commit: str
     assert release.relies_on_patch_guard() is (commit is None)
 
 
-@pytest.mark.parametrize("value", [OPT_IN, "deletionProtection.crd=true"])
-def test_administrator_opts_in_once(release: Release, value: str) -> None:
+def test_administrator_opts_in_once(release: Release) -> None:
     release.deploy(commit=VERSION_0_2)
-    release.deploy(f"--set={value}")
+    release.deploy(f"--set={OPT_IN}")
     release.deploy()
     assert release.manages_policies()
 

@@ -14,7 +14,7 @@
 {{- $name := printf "%s-%s" .Release.Namespace (include "ccf-operator.fullname" .) }}
 {{- /* Every release has this ClusterRole. The lookup is empty for a new release, and without a cluster. */}}
 {{- $role := lookup "rbac.authorization.k8s.io/v1" "ClusterRole" "" (printf "%s-machines" $name) }}
-{{- if or .Release.IsInstall (not $role) $values.crd }}yes
+{{- if or .Release.IsInstall (not $role) }}yes
 {{- else if include "ccf-operator.renderedDeletionPolicies" $role }}
 {{- /* That revision may have failed to create them. */}}
 {{- if lookup "admissionregistration.k8s.io/v1" "ValidatingAdmissionPolicy" "" (printf "%s-protect-networks" $name) }}yes{{ end }}
@@ -31,7 +31,7 @@
 {{- else }}
 {{- $name := printf "%s-%s" .Release.Namespace (include "ccf-operator.fullname" .) }}
 {{- $role := lookup "rbac.authorization.k8s.io/v1" "ClusterRole" "" (printf "%s-machines" $name) }}
-{{- if or .Release.IsInstall (not $role) $values.crd }}yes
+{{- if or .Release.IsInstall (not $role) }}yes
 {{- else if eq (dig "annotations" "ccf.dev/patch-guard" "" $role.metadata) "true" }}
 {{- if lookup "admissionregistration.k8s.io/v1" "ValidatingAdmissionPolicy" "" (printf "%s-patch-guard" $name) }}yes{{ end }}
 {{- end }}

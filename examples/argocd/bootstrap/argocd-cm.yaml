@@ -45,15 +45,7 @@ data:
       return { status = "Progressing", message = "The operator has not reconciled this backup yet." }
     end
 
-    -- Operators up to version 0.2.0 write no observedGeneration, Reconciling or Stalled.
-    if status.observedGeneration == nil then
-      local final = { Failed = true, Gone = true, NameTaken = true, VolumesNotShared = true, OtherBranch = true }
-      if conditions.Complete.status ~= "True" then
-        return health_from(final[conditions.Complete.reason] and "Degraded" or "Progressing", conditions.Complete)
-      elseif conditions.Verified ~= nil and conditions.Verified.status == "False" then
-        return health_from("Degraded", conditions.Verified)
-      end
-    elseif status.observedGeneration ~= obj.metadata.generation then
+    if status.observedGeneration ~= obj.metadata.generation then
       return { status = "Progressing", message = "The operator has not reconciled the latest change yet." }
     elseif conditions.Stalled ~= nil then
       return health_from("Degraded", conditions.Stalled)
@@ -79,18 +71,7 @@ data:
       return { status = "Progressing", message = "The operator has not reconciled this schedule yet." }
     end
 
-    -- Operators up to version 0.2.0 write no observedGeneration, Reconciling or Stalled.
-    if status.observedGeneration == nil then
-      for _, kind in ipairs({ "Failing", "Overdue" }) do
-        if conditions[kind] ~= nil and conditions[kind].status == "True" and not obj.spec.suspend then
-          return health_from("Degraded", conditions[kind])
-        end
-      end
-      local scheduled = conditions.Scheduled
-      if scheduled.status == "False" and scheduled.reason ~= "Suspended" and scheduled.reason ~= "Waiting" then
-        return health_from("Degraded", scheduled)
-      end
-    elseif status.observedGeneration ~= obj.metadata.generation then
+    if status.observedGeneration ~= obj.metadata.generation then
       return { status = "Progressing", message = "The operator has not reconciled the latest change yet." }
     elseif conditions.Stalled ~= nil then
       return health_from("Degraded", conditions.Stalled)

@@ -54,7 +54,14 @@ def _decision(state):
 _FINAL = ("Failed", "Gone", "NameTaken", "VolumesNotShared", "OtherBranch")
 _WAITING = _incomplete(BackupReason.WAITING)
 
-RELEASED_CASES = {
+
+def _archive(**facts):
+    status = status_after(**facts).model_dump(mode="json", by_alias=True, exclude_none=True)
+    metadata = {"name": "one", "generation": 1}
+    return {"apiVersion": "ccf.dev/v1alpha1", "kind": "CCFArchive", "metadata": metadata, "status": status}
+
+
+OTHER_KINDS = {
     "backup without a network": (_backup(_incomplete(BackupReason.NO_NETWORK)), "InProgress"),
     "backup being retried": (_backup(failed(12, attempts=1)), "InProgress"),
     "backup being adopted": (_backup(_incomplete(BackupReason.ADOPTING)), "InProgress"),
@@ -73,18 +80,6 @@ RELEASED_CASES = {
     "schedule whose network stays missing": (_schedule(network_exists=False, minutes=(0, 10)), "Failed"),
     "applied decision": (_decision(DecisionState.APPLIED), "Current"),
     "refused decision": (_decision(DecisionState.REFUSED), "Failed"),
-}
-"""The cases whose health also follows from the status fields of version 0.2.0."""
-
-
-def _archive(**facts):
-    status = status_after(**facts).model_dump(mode="json", by_alias=True, exclude_none=True)
-    metadata = {"name": "one", "generation": 1}
-    return {"apiVersion": "ccf.dev/v1alpha1", "kind": "CCFArchive", "metadata": metadata, "status": status}
-
-
-OTHER_KINDS = {
-    **RELEASED_CASES,
     "archive that keeps up": (_archive(), "Current"),
     "archive without a pod": (_archive(pods=[]), "InProgress"),
     "duplicate archive": (_archive(older="first"), "Failed"),

@@ -15,18 +15,7 @@ if conditions.Scheduled == nil then
   return { status = "Progressing", message = "The operator has not reconciled this schedule yet." }
 end
 
--- Operators up to version 0.2.0 write no observedGeneration, Reconciling or Stalled.
-if status.observedGeneration == nil then
-  for _, kind in ipairs({ "Failing", "Overdue" }) do
-    if conditions[kind] ~= nil and conditions[kind].status == "True" and not obj.spec.suspend then
-      return health_from("Degraded", conditions[kind])
-    end
-  end
-  local scheduled = conditions.Scheduled
-  if scheduled.status == "False" and scheduled.reason ~= "Suspended" and scheduled.reason ~= "Waiting" then
-    return health_from("Degraded", scheduled)
-  end
-elseif status.observedGeneration ~= obj.metadata.generation then
+if status.observedGeneration ~= obj.metadata.generation then
   return { status = "Progressing", message = "The operator has not reconciled the latest change yet." }
 elseif conditions.Stalled ~= nil then
   return health_from("Degraded", conditions.Stalled)

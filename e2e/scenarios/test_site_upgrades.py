@@ -12,27 +12,18 @@ from support.releases.released_checkouts import LATEST_RELEASE, unpack
 
 pytestmark = [pytest.mark.extended, pytest.mark.alone]
 
-FIRST_RELEASE_WITH_SITES = "d4580347"
-
 
 @pytest.mark.extended(minutes=4)
-@pytest.mark.parametrize(
-    ("release", "upgraded_first"),
-    [(FIRST_RELEASE_WITH_SITES, "active"), (FIRST_RELEASE_WITH_SITES, "standby"), (LATEST_RELEASE, "standby")],
-)
-def test_released_sites_can_fail_over_after_each_upgrade(
-    environment, operator, sites, tmp_path, release, upgraded_first
-):
-    released = build_checkout(environment, unpack(release, tmp_path))
+def test_released_sites_can_fail_over_after_each_upgrade(environment, operator, sites, tmp_path):
+    released = build_checkout(environment, unpack(LATEST_RELEASE, tmp_path))
     operator.scale(0)
     for site in sites:
         site.network.allows_unenforced_policy = False  # The released operators do not know that field.
         released.install_own_operator(site.network.kubectl.namespace)
     east, west = sites
-    first, second = sites if upgraded_first == "active" else reversed(sites)
     open_pair(east, west)
 
-    upgrade_without_restarts(first, environment, active=east, standby=west)
+    upgrade_without_restarts(west, environment, active=east, standby=west)
     east.crash()
     lost = fail_over(east, west, tmp_path)
     east.stand_by(WRITE)
@@ -40,13 +31,11 @@ def test_released_sites_can_fail_over_after_each_upgrade(
     open_by_members(west)
     east.wait_until_following(west)
 
-    answer = switch_over(west, east, tmp_path)
-    if upgraded_first == "standby":  # East still runs the release. The first one cannot show that it is ready.
-        assert ("Warning" in answer) == (release == FIRST_RELEASE_WITH_SITES)
+    assert "Warning" not in switch_over(west, east, tmp_path)  # East still runs the release.
     open_by_members(east)
     west.wait_until_following(east)
 
-    upgrade_without_restarts(second, environment, active=east, standby=west)
+    upgrade_without_restarts(east, environment, active=east, standby=west)
     east.crash()
     lost |= fail_over(east, west, tmp_path)
     open_by_members(west)

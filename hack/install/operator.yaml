@@ -509,8 +509,8 @@ spec:
   variables:
   - name: isHelper
     expression: oldObject.metadata.?labels[?'ccf.dev/role'].orValue('') in ['backfill',
-      'comparer', 'copier', 'explorer', 'probe', 'restorer', 'scanner', 'scrubber',
-      'sender', 'verifier']
+      'comparer', 'copier', 'probe', 'restorer', 'scanner', 'scrubber', 'sender',
+      'verifier']
   - name: isStopping
     expression: has(oldObject.metadata.deletionTimestamp) || oldObject.?status.?containerStatuses.orValue([]).exists(c,
       c.name == 'ccf' && c.?state.?terminated.hasValue())

@@ -2805,8 +2805,8 @@ spec:
                           x-kubernetes-validations:
                           - rule: self.matches(r'^[a-z]([-a-z0-9]*[a-z0-9])?$')
                             message: Use lower-case letters, digits and '-'. Start with a letter.
-                          - rule: '!(self in [''ccf'', ''stage'', ''sync'', ''sender'', ''scanner'', ''explorer''])'
-                            message: Use another value. The operator reserves ccf, stage, sync, sender, scanner, explorer.
+                          - rule: '!(self in [''ccf'', ''stage'', ''sync'', ''sender'', ''scanner''])'
+                            message: Use another value. The operator reserves ccf, stage, sync, sender, scanner.
                         image:
                           type: string
                           minLength: 1
@@ -3656,6 +3656,8 @@ spec:
                     - Adopt
                     - Ignore
                     - Start
+                    - Failover
+                    - Switchover
                   command:
                     type: string
                 required:

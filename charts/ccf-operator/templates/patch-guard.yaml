@@ -28,7 +28,7 @@ spec:
     - name: isHelper
       expression: >-
         oldObject.metadata.?labels[?'ccf.dev/role'].orValue('') in
-        ['backfill', 'comparer', 'copier', 'explorer', 'probe', 'restorer', 'scanner', 'scrubber', 'sender', 'verifier']
+        ['backfill', 'comparer', 'copier', 'probe', 'restorer', 'scanner', 'scrubber', 'sender', 'verifier']
     - name: isStopping
       expression: >-
         has(oldObject.metadata.deletionTimestamp) ||

@@ -322,7 +322,7 @@ _ADDITION_RULES: dict[str, tuple[Rule, ...]] = {
     ".spec.env[]": _either("value", "valueFrom"),
     ".spec.env[].valueFrom": _either("secretKeyRef", "fieldRef"),
     ".spec.pods.sidecars": (Rule(f"self.all(s, {_all('s.ports', 'p', _ONLY_IN_ONE_SIDECAR)})", _UNIQUE_PORTS),),
-    ".spec.pods.sidecars[].name": _reserved("ccf", "stage", "sync", "sender", "scanner", "explorer"),
+    ".spec.pods.sidecars[].name": _reserved("ccf", "stage", "sync", "sender", "scanner"),
     ".spec.pods.sidecars[].env[]": _either("value", "valueFrom"),
     ".spec.pods.sidecars[].env[].valueFrom": _either("secretKeyRef", "fieldRef"),
     ".spec.pods.sidecars[].ports[].name": _OWN_PORT_NAMES,

@@ -1,7 +1,6 @@
 """Reports the health of backups, schedules and decisions in the form that kstatus reads.
 
-Reconciling and Stalled are present only while they are True, because released plugins treat any False condition of a
-backup as a failure.
+Reconciling and Stalled are present only while they are True.
 """
 
 from __future__ import annotations

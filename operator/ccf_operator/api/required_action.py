@@ -77,8 +77,6 @@ class RequiredAction(StatusModel):
     )
     decision: Action | None = Field(
         default=None,
-        # The operator never asks for a change of site, and released plugins reject those actions here.
-        json_schema_extra={"enum": [one for one in Action if one not in (Action.FAILOVER, Action.SWITCHOVER)]},
         description="Action of the CCFRecoveryDecision that `command` creates. Set if the kind is Decide.",
     )
     command: str | None = Field(

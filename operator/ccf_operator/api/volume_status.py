@@ -174,8 +174,7 @@ class VolumeRecord(StatusModel):
         "are never removed, and the volume is never surplus.",
     )
     next_generation: int = Field(default=0, description="Generation that the next node on this volume will write.")
-    # The status and the plans and reports of `stage` keep the names `doubtful`, `doubts` and `openedLater`. After a
-    # rollback, a previous operator release would ignore new names and forget a service that may have been opened.
+    # The status and the plans and reports of `stage` keep the names `doubtful`, `doubts` and `openedLater`.
     possibly_opened: Internal[list[int]] = Field(
         default_factory=list,
         alias="doubtful",

@@ -44,7 +44,7 @@ class Site(ApiModel):
 def departed_name(site: str | None, how: Absence) -> str:
     """Return the name under which a site closes a location.
 
-    Release 0.3.0 rejects a record with a new field. It reads this name, which no decision can confirm as fenced.
+    No decision can confirm this name as fenced.
     """
     return f"{site}/{how}"
 

@@ -90,10 +90,8 @@ class Listing(StatusModel):
 
 
 def dump_location(location: Location) -> str:
-    """Return the pod's order as JSON. It omits defaults, so that an older image accepts it if it can."""
-    defaults = asdict(Location(prefix=""))
-    changed = {key: value for key, value in asdict(location).items() if value != defaults[key]}
-    return json.dumps({"prefix": location.prefix, **changed}, separators=(",", ":"))
+    """Return the pod's order as JSON."""
+    return json.dumps(asdict(location), separators=(",", ":"))
 
 
 def parse_location(text: str) -> Location:

@@ -13,8 +13,6 @@ STAGE, CCF, SCANNER, SENDER = "stage", "ccf", "scanner", "sender"
 """Container names: a node's init container, its CCF container, a volume scanner, and a ledger history sender."""
 SYNC = "sync"
 """The name of the sidecar container that syncs a node's ledger periodically."""
-SCANNERS = frozenset({SCANNER, "explorer"})
-"""The current and the previous name of the container that scans a volume."""
 
 LEDGER, SNAPSHOTS, HISTORY = "ledger", "snapshots", "history"
 """The directories of a generation.

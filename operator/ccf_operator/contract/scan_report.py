@@ -71,11 +71,10 @@ def parse_report(text: str) -> ScanReport | None:
     """Parse a report that `dump_report` wrote. Return None for any other text."""
     try:
         found = load_report(text)
-        summary = found.get("manifests") or {}  # previous operator releases did not report this
+        summary = found.get("manifests") or {}
         manifests = {key: tuple(summary.get(key) or ()) for key in ("networks", "volumes", "generations")}
-        annotation = found["annotation" if "annotation" in found else "facts"]  # previous releases used `facts`
         return ScanReport(
-            annotation=read_annotation(json.dumps(annotation)),
+            annotation=read_annotation(json.dumps(found["annotation"])),
             manifests=ManifestSummary(**manifests),
             problems=tuple(found["problems"]),
             unrestorable=bool(found.get("unrestorable")),

@@ -34,7 +34,7 @@ from ccf_operator.domain.effects import Effect, NodeRequest, PublishEvent
 from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.model.allowed_secrets import ALL_SECRETS, AllowedSecrets
 from ccf_operator.model.labels import ARCHIVE_ANNOTATION, HOSTNAME, READERS, ROLE, VOLUME, VOLUME_ANNOTATION, ZONE
-from ccf_operator.model.names import NetworkRef, earlier_volume_scanner, volume_scanner
+from ccf_operator.model.names import NetworkRef, volume_scanner
 from ccf_operator.model.text import quoted
 from ccf_operator.model.txid import TxID
 
@@ -778,9 +778,8 @@ def annotation_on(claim: ClaimView) -> VolumeAnnotation | None:
 
 
 def scanner_name(observation: Observation, claim_uid: str) -> str:
-    """Return the name of the pod that scans a PVC. Reuse the pod of a previous operator release if it exists."""
-    earlier = earlier_volume_scanner(observation.name, claim_uid)
-    return earlier if earlier in observation.pods else volume_scanner(observation.name, claim_uid)
+    """Return the name of the pod that scans a PVC."""
+    return volume_scanner(observation.name, claim_uid)
 
 
 def is_attestation_refused(pod: PodView) -> bool:

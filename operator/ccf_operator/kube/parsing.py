@@ -18,7 +18,7 @@ from ccf_operator.api.decision import CCFRecoveryDecisionSpec, DecisionState
 from ccf_operator.api.durability import Durability
 from ccf_operator.api.rollout_status import Revision
 from ccf_operator.ccf.startup_log import termination_message_without_environment
-from ccf_operator.contract.layout import CCF, CURRENT, SCANNERS, SENDER, STAGE, SYNC, generation_number
+from ccf_operator.contract.layout import CCF, CURRENT, SCANNER, SENDER, STAGE, SYNC, generation_number
 from ccf_operator.domain.helper_pods.policy import KIND_BY_TASK, POLICIES, Kind
 from ccf_operator.domain.observation import (
     FINAL_PHASES,
@@ -150,7 +150,7 @@ def _unlabeled_kind(name: str, stored: Mapping[str, str]) -> Kind | None:
         return Kind.WRITE_CHECKER
     if role == labels.Role.SCRUBBER and re.search(r"-gen-\d+-scrub$", name):
         return Kind.SPARE_SCRUBBER
-    return Kind.SCANNER if role in labels.SCANNERS else Kind(role)
+    return Kind(role)
 
 
 def pod_view(raw: Mapping[str, Any]) -> PodView:
@@ -335,7 +335,7 @@ def _without_secrets(ccf: ContainerView) -> ContainerView:
 
 def _user(spec: Mapping[str, Any]) -> int | None:
     """Return the user ID of the pod, or else of its own container, which is where OpenShift assigns it."""
-    containers = sorted(spec.get("containers") or (), key=lambda one: one.get("name") not in {CCF, STAGE, *SCANNERS})
+    containers = sorted(spec.get("containers") or (), key=lambda one: one.get("name") not in {CCF, STAGE, SCANNER})
     users = ((part.get("securityContext") or {}).get("runAsUser") for part in (spec, *containers[:1]))
     return next((user for user in users if user is not None), None)
 
@@ -349,9 +349,7 @@ def _revision(annotations: Mapping[str, Any]) -> Revision | None:
 
 def _scanner(status: Mapping[str, Any]) -> ContainerView:
     reported = status.get("containerStatuses") or []
-    return next(
-        (container_view([one], one["name"]) for one in reported if one.get("name") in SCANNERS), ContainerView()
-    )
+    return next((container_view([one], one["name"]) for one in reported if one.get("name") == SCANNER), ContainerView())
 
 
 def _image_digest(status: Mapping[str, Any]) -> str | None:
@@ -393,7 +391,7 @@ def _join_port(spec: Mapping[str, Any]) -> int | None:
 def _injected_containers(status: Mapping[str, Any], sidecars: set[str]) -> dict[str, ContainerView]:
     """Return the containers that are neither the operator's nor sidecars from the network's spec."""
     reported = _all_container_statuses(status)
-    expected = {STAGE, CCF, SYNC, SENDER, *SCANNERS, *sidecars}
+    expected = {STAGE, CCF, SYNC, SENDER, SCANNER, *sidecars}
     names = {str(one.get("name")) for one in reported} - expected
     return {name: container_view(reported, name) for name in sorted(names)}
 

@@ -71,7 +71,7 @@ class State:
     opened: frozenset[str] = frozenset()
     """The keys of successors that the agent saw open, but does not follow."""
     times: WitnessTimes | None = None
-    """Kept only for `maxBlindTime`. It has its own file, because released plugins reject new fields in `state.json`."""
+    """Kept only for `maxBlindTime`. It is stored in its own file, and not in `state.json`."""
 
     def successor(self, key: str) -> Successor | None:
         """Return the record of the service with this key, if there is one."""

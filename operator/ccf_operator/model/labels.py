@@ -156,19 +156,19 @@ class Role(StrEnum):
     """Verifies a backup, or looks up its manifest."""
 
 
-SCANNERS = frozenset({Role.SCANNER.value, "explorer"})
-"""The role of a pod that inspects a volume's contents, and the name that previous operator releases used for it."""
-
-READERS = SCANNERS | {
-    Role.SENDER,
-    Role.BACKFILL,
-    Role.SCRUBBER,
-    Role.COMPARER,
-    Role.PROBE,
-    Role.COPIER,
-    Role.VERIFIER,
-    Role.RESTORER,
-}
+READERS = frozenset(
+    {
+        Role.SCANNER,
+        Role.SENDER,
+        Role.BACKFILL,
+        Role.SCRUBBER,
+        Role.COMPARER,
+        Role.PROBE,
+        Role.COPIER,
+        Role.VERIFIER,
+        Role.RESTORER,
+    }
+)
 """The roles of helper pods. They are not CCF nodes and do not append to a ledger."""
 
 

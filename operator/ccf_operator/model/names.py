@@ -82,11 +82,6 @@ def volume_scanner(network: str, claim_uid: str) -> str:
     return f"{network}-scan-{_short_digest(claim_uid)}"
 
 
-def earlier_volume_scanner(network: str, claim_uid: str) -> str:
-    """Return the name that previous operator releases used for the pod of `volume_scanner`."""
-    return f"{network}-explore-{_short_digest(claim_uid)}"
-
-
 def _short_digest(text: str) -> str:
     return hashlib.sha256(text.encode()).hexdigest()[:8]
 

@@ -255,8 +255,7 @@ def _identity_history_fetch(order: NodeOrder) -> dict[str, Any]:
     recovery (CCF #7922).
     """
     settings = _with_milliseconds(order.spec.identity_history_fetch, "retry_interval")
-    if order.defaults >= Defaults.SINCE_0_5:
-        settings.setdefault("retry_interval", f"{IDENTITY_RETRY_MS}ms")
+    settings.setdefault("retry_interval", f"{IDENTITY_RETRY_MS}ms")
     history = order.record.history
     if history is not None and history.backfill:
         settings["max_attempts"] = 10**9

@@ -38,8 +38,6 @@ class Defaults(IntEnum):
     """The operator's defaults in CCF's configuration, by the release that introduced them."""
 
     FIRST = auto()
-    SINCE_0_5 = auto()
-    """Adds a longer `identityHistoryFetch.retryInterval`."""
     SINCE_0_9 = auto()
     """Adds a majority as the recovery threshold, and closes endpoints on the operator and join ports."""
 

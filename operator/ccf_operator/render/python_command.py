@@ -8,6 +8,6 @@ def python_command(module: str) -> list[str]:
 
     A monitoring agent can inject a PYTHONPATH with older versions of the operator's dependencies. `-E` ignores all of
     Python's variables, including those of the image, so `-u` and `-B` repeat their settings. `-m` finds the packages
-    in the image's working directory. `-I` would ignore that directory, and older images have no other path to them.
+    in the image's working directory, which `-I` would ignore.
     """
     return ["python", "-E", "-u", "-B", "-m", f"ccf_operator.{module}"]

@@ -15,7 +15,6 @@ from ccf_operator.api.decision import Action, CCFRecoveryDecisionSpec
 from ccf_operator.api.reasons import Reason
 from ccf_operator.cli.cluster import decisions
 from ccf_operator.cli.cluster.network import Network
-from ccf_operator.cli.views.advice import advise
 from ccf_operator.cli.views.recovery_plan import plan
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.nodes.signs_of_life import describe_signs_of_life
@@ -108,7 +107,7 @@ def test_advice_to_stop_and_name_the_nodes_leads_to_a_recovery(earlier):
     assert is_awaiting_members(history), history.status.message
 
 
-def test_manifest_in_the_status_is_the_plugins_decision_and_plugins_show_it():
+def test_manifest_in_the_status_is_the_plugins_decision():
     history = seen_running()
     run_for(history, 900, pause=28)
     network, command = network_of(history), history.status.required_action.command
@@ -116,7 +115,7 @@ def test_manifest_in_the_status_is_the_plugins_decision_and_plugins_show_it():
     spec = json.loads(shlex.split(command)[1])["spec"]
     assert spec == decisions.manifest(network, decision)["spec"]
     assert CCFRecoveryDecisionSpec.model_validate(spec).stopped_nodes == seen_alive(history)
-    assert any(command == one for part in advise(network) for one, _ in getattr(part, "commands", ()))
+    assert command in history.status.next_step
 
 
 def test_abort_whose_names_an_older_crd_dropped_is_refused():

@@ -1,7 +1,5 @@
 from __future__ import annotations
 
-import json
-
 import pytest
 
 from ccf_operator.contract.scan_report import ManifestSummary, ScanReport, dump_report, parse_report
@@ -21,11 +19,7 @@ def test_report_with_many_problems_fits_in_a_termination_message() -> None:
     assert len(dump_report(report)) < 2048
 
 
-def test_report_of_an_earlier_release_without_a_manifest_summary_is_parsed() -> None:
-    assert parse_report(json.dumps({"facts": None, "problems": ["none"]})) == ScanReport(problems=("none",))
-
-
-@pytest.mark.parametrize("text", ["", "Killed", "[]", "null", "{}", '{"facts": null}', "[" * 100_000])
+@pytest.mark.parametrize("text", ["", "Killed", "[]", "null", "{}", '{"annotation": null}', "[" * 100_000])
 def test_malformed_text_parses_as_none(text: str) -> None:
     assert parse_report(text) is None
 

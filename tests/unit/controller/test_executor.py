@@ -183,8 +183,7 @@ async def test_pod_and_config_map_rendered_differently_by_two_operators_are_not_
 
 @pytest.mark.parametrize("command", [Command.JOIN, Command.START])
 @pytest.mark.parametrize("left", ["configmaps", "pods"])
-@pytest.mark.parametrize("release", ["0.4.0", "0.8.0"])
-async def test_half_created_node_of_an_earlier_release_keeps_its_settings(release, left, command, monkeypatch) -> None:
+async def test_half_created_node_of_the_previous_release_keeps_its_settings(left, command, monkeypatch) -> None:
     server, of = ApiServer(), plan_node(command, ccfVersion="7.0.24")
     [record] = of.status.nodes
 
@@ -194,10 +193,7 @@ async def test_half_created_node_of_an_earlier_release_keeps_its_settings(releas
     with monkeypatch.context() as released:
         released.setattr("ccf_operator.render.ccf_config.CLOSED_ENDPOINTS", {})
         released.setattr("ccf_operator.render.ccf_config.initial_threshold", lambda _: 0)
-        if release == "0.4.0":
-            released.setattr("ccf_operator.render.ccf_config._identity_history_fetch", lambda _: {})
         assert not await create(server, of, of.spec)
-    assert ("identity_history_fetch" in str(server.objects)) == (release == "0.8.0")
     before = digests()
     server.objects = {path: one for path, one in server.objects.items() if left in path}
     gateway = Gateway(server)

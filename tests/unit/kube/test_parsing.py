@@ -36,11 +36,9 @@ def test_unready_pod_reports_its_reason_volume_and_user() -> None:
     assert pod_view(raw(conditions=[{**ready, "status": "True"}])).not_ready is None
 
 
-@pytest.mark.parametrize("name", ["scanner", "explorer"])
-def test_scanner_pod_is_also_recognized_by_its_former_name(name: str) -> None:
-    """A pod from before an operator upgrade can finish after it."""
-    found = raw(containerStatuses=[{"name": name, "state": {"terminated": {"exitCode": 0, "message": "{}"}}}])
-    found["metadata"]["labels"] = {ROLE: name}
+def test_scanner_pod_is_recognized() -> None:
+    found = raw(containerStatuses=[{"name": "scanner", "state": {"terminated": {"exitCode": 0, "message": "{}"}}}])
+    found["metadata"]["labels"] = {ROLE: "scanner"}
     view = pod_view(found)
     assert (kind_of(view) is Kind.SCANNER, only_reads(view), view.others) == (True, True, {})
     assert view.scanner.terminated is not None

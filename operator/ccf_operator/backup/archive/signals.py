@@ -1,7 +1,7 @@
 """Stores the small objects through which sites show each other their state. Unlike records, they are replaced.
 
-Their paths sort before the records, so a listing of new records does not step over their old versions. Release 0.3.0
-ignores them. They can stop a takeover, but never permit one, so an object that is not valid counts as absent.
+Their paths sort before the records, so a listing of new records does not step over their old versions. They can
+stop a takeover, but never permit one, so an object that is not valid counts as absent.
 
 MinIO rewrites all versions of an object with each upload. A signal's own object is therefore replaced only once an
 hour. The updates in between go to a second object, which is named after the time in the first.

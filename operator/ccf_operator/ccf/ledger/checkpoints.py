@@ -215,7 +215,7 @@ def dump(ledger: VerifiedLedger) -> bytes:
             "readAt": ledger.read_at,
             "files": [],
             "snapshots": [[one.evidence_seqno, one.seqno, one.digest] for one in ledger.snapshots],
-            "checkpoints": [_checkpoint_to_json(one, ledger.evidence_at(one)) for one in ledger.checkpoints],
+            "checkpoints": [_checkpoint_to_json(one) for one in ledger.checkpoints],
         },
         separators=(",", ":"),
     ).encode()
@@ -255,7 +255,7 @@ def load(content: bytes) -> VerifiedLedger:
         raise ValueError(f"the checkpoint is malformed: {error!r}") from error
 
 
-def _checkpoint_to_json(one: Checkpoint, evidence: int) -> dict[str, Any]:
+def _checkpoint_to_json(one: Checkpoint) -> dict[str, Any]:
     return {
         "files": one.files,
         "lastSigned": str(one.last_signed),
@@ -263,7 +263,6 @@ def _checkpoint_to_json(one: Checkpoint, evidence: int) -> dict[str, Any]:
         "nodes": dict(one.nodes),
         "configurations": [[it.seqno, sorted(it.nodes)] for it in one.configurations],
         "service": None if one.service is None else astuple(one.service),
-        "evidence": evidence,  # Only releases before 0.4.0 read this.
         "endorser": one.endorser,
         "certificates": dict(one.certificates),
         "essential": one.essential,

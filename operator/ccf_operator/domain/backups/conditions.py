@@ -95,8 +95,7 @@ def record_failure(status: CCFBackupStatus, why: str, now: datetime, failure: Fa
 def backup_health(status: CCFBackupStatus, verify: Verification, now: datetime) -> Condition | None:
     """Return the Reconciling or Stalled condition of a backup, or None if it is healthy.
 
-    The cause goes into the message. After a rollback, version 0.2.0 would fail on a reason that it publishes as an
-    event, because it does not know these condition types.
+    The cause goes into the message.
     """
     pending = partial(HealthCondition.RECONCILING.because, "BackupPending", since=now)
     failed = partial(HealthCondition.STALLED.because, "BackupUnusable", since=now)

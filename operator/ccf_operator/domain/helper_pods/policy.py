@@ -139,7 +139,7 @@ SHARED_ROLES: Mapping[str, Role] = {
     **dict.fromkeys((Kind.ARCHIVER, Kind.HANDOVER, Kind.ARCHIVE_CLAIMER), Role.COPIER),
     Kind.FOLLOWER: Role.RESTORER,
 }
-"""The kinds without a role of the same name. They use one that egress policies and released plugins know."""
+"""The kinds without a role of the same name. They use one that egress policies know."""
 
 
 def kind_of(pod: PodView) -> Kind | None:

@@ -3,8 +3,7 @@
 CCF can expire these rows, but then it rewrites the row of every waiting joiner at each join retry, which grows the
 ledger without limit. The operator turns expiry off, so the rows are removed by a `remove_node` proposal instead.
 
-That proposal is never combined with one that trusts nodes. Members with an older plugin would propose the trust alone,
-and the votes would be split between two proposals.
+That proposal is never combined with one that trusts nodes.
 """
 
 from __future__ import annotations

@@ -72,7 +72,7 @@ RULES = (
         Rule(Phase.BLOCKED, Reason.SUPERSEDED, lambda f: f.status.is_superseded),
         Rule(Phase.BLOCKED, Reason.NAME_TAKEN, lambda f: bool(f.context.observation.name_taken) and not f.was_opened),
     ),
-    # A standby has no phase of its own, because released plugins reject a phase that they do not know.
+    # A standby has no phase of its own. Its reason identifies it.
     _when(
         lambda f: f.status.is_standby,
         Rule(Phase.RECOVERING, Reason.PROMOTING, lambda f: f.status.promotion is not None),

@@ -11,7 +11,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decisions.preconditions import why_not_name_nodes
 from ccf_operator.domain.nodes.signs_of_life import describe_signs_of_life
 from ccf_operator.domain.presentation import offers
-from ccf_operator.domain.presentation.message import Message, Step, listed, optional
+from ccf_operator.domain.presentation.message import WITHOUT_PLUGIN, Message, Step, listed, optional
 from ccf_operator.domain.presentation.offers import Offer
 from ccf_operator.domain.recovery.nodes_to_confirm import nodes_to_confirm
 from ccf_operator.domain.recovery.tokens import stopped_nodes_token
@@ -46,8 +46,8 @@ def stop_and_confirm(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> l
         "minute, and then confirm that it has stopped. If recovery is paused afterwards, resume it. To confirm, run:",
         with_plugin,
     )
-    # Plugins hide `Step.without_plugin`, but a released plugin does not have the flag and must show the manifest.
-    return [stop, Step("If you have no plugin, or it lacks that flag, run:", with_kubectl)]
+    # This is a separate step, because `for_decision` would take a `Step.without_plugin` for the required decision.
+    return [stop, Step(WITHOUT_PLUGIN, with_kubectl)]
 
 
 def advise_on_returned_nodes(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> Message:

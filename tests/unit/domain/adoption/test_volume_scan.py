@@ -160,16 +160,6 @@ def test_stuck_outdated_or_killed_scanner_is_replaced(of: PodView, after: float,
     assert (DeletePod(pod=of.name, uid=of.uid) in scan_changes(ctx.observation, [CLAIM])) is makes_way
 
 
-def test_scanner_of_an_earlier_operator_is_deleted_after_its_result_is_recorded() -> None:
-    name = names.volume_scanner("bank", CLAIM.uid).replace("-scan-", "-explore-")
-    assert list(scan_changes(scanning(replace(RUNNING_SCANNER, name=name), 1).observation, [CLAIM])) == []
-    ended = replace(scanner(exited_with({"facts": ANNOTATION, "problems": []})), name=name)
-    [written] = scan_changes(scanning(ended, 200).observation, [CLAIM])
-    assert isinstance(written, AnnotateClaim)
-    scanned = replace(CLAIM, annotations={VOLUME_ANNOTATION: written.annotation})
-    assert list(scan_changes(scanning(ended, 201).observation, [scanned])) == [DeletePod(pod=name, uid=ended.uid)]
-
-
 @pytest.mark.parametrize(("key", "counts"), [("0" * 64, [0]), ("f" * 64, [])], ids=["the same service", "a later one"])
 def test_scanned_recovery_count_overrides_the_annotation_for_the_same_service(key: str, counts: list[int]) -> None:
     written = {**ANNOTATION, "serviceKey": key, "recoveryCount": 5, "highWaterMark": "2.9"}

@@ -8,7 +8,7 @@ from support.cli.phases import awaiting_open, observe, recovered  # type: ignore
 
 
 def status_of_new_network() -> str:
-    return sections(status_screen(observe(awaiting_open())), SUMMARY, "Next")
+    return sections(status_screen(observe(awaiting_open())), SUMMARY)
 
 
 def history_after_recovery() -> str:

@@ -1,4 +1,4 @@
-"""Follows docs/operate/back-up-and-restore.md and restore-a-backup.md with a running network and an S3 server."""
+"""Follows the pages that set up, take and restore backups, with a running network and an S3 server."""
 
 from __future__ import annotations
 
@@ -50,6 +50,7 @@ async def test_documented_commands_back_up_and_restore_a_network(
     world: World, terminal: Terminal, fresh_control_plane: ControlPlane, tmp_path: Path
 ) -> None:
     """The network is restored on another cluster, in another namespace, with fewer nodes."""
+    production = Reading("get-started/create-a-network.md", __file__)
     page = Reading("operate/back-up-and-restore.md", __file__)
 
     async def follow(*blocks: Block) -> str:
@@ -64,12 +65,16 @@ async def test_documented_commands_back_up_and_restore_a_network(
     await world.open(snapshots=CHUNKS_OF_10)
     for _ in range(12):
         await world.write()
-    secret, backup, *scheduling = page.section("Set up nightly backups")
-    assert await names_a_backup(await follow(secret, backup))
+    await asyncio.to_thread(terminal.run, "kubectl ccf cert bank > service_cert.pem")  # as at the opening
+    first_backup, scheduling = production.section("Set up nightly backups")
+    production.finish()
+    assert await names_a_backup(await follow(first_backup))
+    assert await names_a_backup(await follow(*page.section("Take a backup")))
     only_in_the_scheduled_one = await world.write()
     for _ in range(12):
         await world.write()
-    assert "bank-nightly" in await follow(*scheduling)
+    await follow(scheduling)
+    assert "bank-nightly" in await follow(*page.section("Check a schedule"))
     schedule = f"{world.path.rsplit('/', 2)[0]}/{labels.SCHEDULE_PLURAL}/bank-nightly"
     await world.api.patch(f"{schedule}/status", {"status": {"lastScheduledAt": "2020-01-01T00:00:00Z"}})
     await world.api.patch(schedule, {"spec": {"retention": {"keepLast": 25}}})  # triggers a reconcile

@@ -393,7 +393,7 @@ def test_a_service_monitor_finds_the_operators_pods_through_a_service(helm: Helm
 
 
 def test_documented_monitoring_values_render_the_monitor_dashboard_and_alerts(helm: Helm, tmp_path: Path) -> None:
-    [values] = [block.text for block in blocks("operate/monitor.md") if block.language == "yaml"]
+    [values] = [block.text for block in blocks("get-started/create-a-network.md") if "podMonitor" in block.text]
     (tmp_path / "values.yaml").write_text(values)
     rendered = _render(helm, "--values", str(tmp_path / "values.yaml"))
     assert _one(rendered, "PodMonitor")["metadata"]["labels"]["release"] == "prometheus"

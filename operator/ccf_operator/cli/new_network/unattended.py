@@ -22,10 +22,10 @@ Unattended = Annotated[
     bool,
     typer.Option(
         "--unattended",
-        help="Write a network that needs no administrator for a drain or a recovery. This adds the operator member, "
-        "ignoreFirstSigterm, fenceStuckQuorumAfter and the standing approval allVolumesVerified. With that approval, "
-        "a recovery can lose committed transactions that had not reached any disk, without asking you. The image must "
-        "contain /bin/sh and sleep.",
+        help="Write a network that needs no administrator for a drain, a crash or a power cut from which the hosts "
+        "return. This adds the operator member, ignoreFirstSigterm, fenceStuckQuorumAfter and the standing approval "
+        "allVolumesVerified. With that approval, a recovery can lose committed transactions that had not reached any "
+        "disk, without asking you. The image must contain /bin/sh and sleep.",
     ),
 ]
 
@@ -87,7 +87,7 @@ def remaining_steps() -> list[str]:
         "docs/operate/run-a-member-agent.md.",
         "Make clients fetch the service certificate again after a TLS failure, because every recovery changes it. See "
         "docs/operate/write-a-client.md.",
-        "Schedule backups. See docs/operate/back-up-and-restore.md.",
+        "Schedule backups. See docs/get-started/create-a-network.md.",
         "Run a drill, which also tests the image's shell. See docs/operate/run-a-drill.md.",
         "Decide whether a recovery may continue after your cloud deletes the Nodes of a majority. It waits for you "
         "unless you add spec.recovery.standingApproval.deletedHostsCannotWrite. See "

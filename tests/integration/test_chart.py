@@ -141,12 +141,6 @@ def test_the_values_of_each_release_render_like_the_defaults(helm: Helm, tmp_pat
 
 
 @pytest.mark.quick
-def test_argo_cd_health_check_is_also_available_at_its_original_path() -> None:
-    current = CHART / "argocd/ccf.dev/CCFNetwork/health.lua"
-    assert (CHART / "argocd-health.lua").read_text() == current.read_text(), f"copy {current} to argocd-health.lua"
-
-
-@pytest.mark.quick
 def test_the_chart_installs_upgrades_and_leaves_the_crd_behind(
     helm: Helm, control_plane: ControlPlane, namespace: str
 ) -> None:

@@ -414,7 +414,7 @@ ADVICE: tuple[Advice, ...] = (
         ObstacleReason.FAILED_ATTACH_VOLUME,
         "The volume cannot be attached to the Kubernetes node.",
         "A Kubernetes node that is down keeps its volumes until you declare it lost (see "
-        "docs/runbooks/quorum-suspected.md). A deleted one keeps them for about seven minutes. Find out where the "
+        "docs/runbooks/quorum-suspected.md). A deleted one keeps them for about eight minutes. Find out where the "
         "volume is attached:",
         kubectl_command("get", "volumeattachments"),
     ),

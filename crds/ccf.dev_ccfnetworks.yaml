@@ -475,6 +475,7 @@ spec:
                   candidateDeadline: 10m
                   compareBeforeStart: 3s
                   trustMachineDisks: false
+                  allowUnverifiedVolumes: false
                 properties:
                   mode:
                     description: 'What the operator does when the loss of quorum is proven. Automatic: recover the service,
@@ -596,6 +597,7 @@ spec:
                     description: If true, the opening of a service and a rollout continue even if the operator has not found
                       the ledger of a node with a RuntimeClass on its volume. You can then lose the ledger.
                     type: boolean
+                    default: false
                   snapshotBefore:
                     description: If set, the operator takes a VolumeSnapshot of each volume before a recovery uses the volume.
                     type: object
@@ -2682,6 +2684,7 @@ spec:
                       cpu: 100m
                       memory: 256Mi
                   runAsUser: 1000
+                  userAssignment: Fixed
                   hostSpread: Required
                   zoneSpread: Preferred
                 properties:
@@ -3184,6 +3187,7 @@ spec:
                     enum:
                     - Fixed
                     - Platform
+                    default: Fixed
                   seLinuxOptions:
                     description: SELinux level of the pods. If SELinux is enforced, pods can read each other's volumes only
                       at the same level. Scrubbing and copying the ledger to joining nodes require this. OpenShift assigns
@@ -3945,8 +3949,8 @@ spec:
                         detail:
                           type: string
                         seen:
-                          description: 'Deprecated: use `observation`.'
-                          type: string
+                          description: 'Removed: use `observation`.'
+                          x-kubernetes-preserve-unknown-fields: true
                       required:
                       - at
                       - node
@@ -4671,18 +4675,11 @@ spec:
                     note:
                       type: string
                     fit:
-                      description: 'Deprecated: use `serving`.'
-                      type: boolean
+                      description: 'Removed: use `serving`.'
+                      x-kubernetes-preserve-unknown-fields: true
                     strandedSince:
-                      description: 'Deprecated: use `rolledBackSince`.'
-                      type: string
-                      format: date-time
-                    lives:
-                      description: 'Deprecated: use `aliveEvidence`.'
-                      type: string
-                    madeOf:
-                      description: 'Deprecated: use `specDigest`.'
-                      type: string
+                      description: 'Removed: use `rolledBackSince`.'
+                      x-kubernetes-preserve-unknown-fields: true
                   required:
                   - command
                   - generation
@@ -5088,8 +5085,7 @@ spec:
                           - total
                         result:
                           description: Outcome of the candidate. Surpassed means that the candidate was not needed, so the
-                            operator did not wait for it. That value is not stored, because older plugins reject it. When
-                            the attempt has a winner, a candidate in the stage Done without a result is Surpassed.
+                            operator did not wait for it.
                           type: string
                           enum: &id012
                           - Recovered
@@ -5234,12 +5230,9 @@ spec:
                           required:
                           - name
                           - requestedAt
-                        madeOf:
-                          description: 'Deprecated: use `specDigest`.'
-                          type: string
                         placeholder:
-                          type: boolean
-                          description: 'Deprecated: use `status.volumes`.'
+                          description: 'Removed: use `status.volumes`.'
+                          x-kubernetes-preserve-unknown-fields: true
                       required:
                       - lineage
                       - volume
@@ -5280,8 +5273,8 @@ spec:
                         detail:
                           type: string
                         seen:
-                          description: 'Deprecated: use `observation`.'
-                          type: string
+                          description: 'Removed: use `observation`.'
+                          x-kubernetes-preserve-unknown-fields: true
                       required:
                       - at
                       - node
@@ -5453,7 +5446,7 @@ spec:
                         type: string
                         format: date-time
                       approvedLoss:
-                        description: 'Deprecated: use `status.attempt.approvedLoss`.'
+                        description: 'Removed: use `status.attempt.approvedLoss`.'
                         x-kubernetes-preserve-unknown-fields: true
                     required:
                     - chosenAt
@@ -5537,18 +5530,14 @@ spec:
                         type: string
                         format: date-time
                   unsettled:
-                    description: 'Deprecated: use `baseAttempt`.'
-                    type: integer
+                    description: 'Removed: use `baseAttempt`.'
+                    x-kubernetes-preserve-unknown-fields: true
                   membersOf:
-                    description: 'Deprecated: use `nodeVolumes`.'
-                    type: object
-                    additionalProperties:
-                      type: string
+                    description: 'Removed: use `nodeVolumes`.'
+                    x-kubernetes-preserve-unknown-fields: true
                   givenUp:
-                    description: 'Deprecated: use `approvedLoss`.'
-                    type: array
-                    items:
-                      type: string
+                    description: 'Removed: use `approvedLoss`.'
+                    x-kubernetes-preserve-unknown-fields: true
                 required:
                 - baseCertificate
                 - baseRecoveryCount
@@ -5621,11 +5610,6 @@ spec:
                     baseHighWaterMark:
                       description: Internal.
                       type: string
-                    membersOf:
-                      description: 'Deprecated: use `nodeVolumes`.'
-                      type: object
-                      additionalProperties:
-                        type: string
                   required:
                   - attempt
                   - certificate
@@ -5699,9 +5683,6 @@ spec:
                     type: boolean
                   specDigest:
                     description: Internal.
-                    type: string
-                  madeOf:
-                    description: 'Deprecated: use `specDigest`.'
                     type: string
                 required:
                 - count
@@ -6140,15 +6121,8 @@ spec:
                       - WritesMissing
                       - Other
                   membersOf:
-                    description: 'Deprecated: use `nodeVolumes`.'
-                    type: object
-                    additionalProperties:
-                      type: string
-                  mayBeMissing:
-                    description: 'Deprecated: use `possibleLoss`.'
-                    type: array
-                    items:
-                      type: string
+                    description: 'Removed: use `nodeVolumes`.'
+                    x-kubernetes-preserve-unknown-fields: true
                 required:
                 - at
                 - decision
@@ -6736,78 +6710,16 @@ spec:
                   - message
                   - reason
               found:
-                description: 'Deprecated: use `orphanedVolumes`. It has the same value.'
-                type: object
-                properties:
-                  token:
-                    type: string
-                  volumes:
-                    type: array
-                    items:
-                      type: object
-                      properties:
-                        name:
-                          type: string
-                        uid:
-                          type: string
-                        service:
-                          type: string
-                        recoveryCount:
-                          type: integer
-                        laterService:
-                          type: string
-                        backup:
-                          type: object
-                          properties:
-                            name:
-                              type: string
-                            createdAt:
-                              type: string
-                              format: date-time
-                            txID:
-                              type: string
-                            warning:
-                              type: string
-                        shows:
-                          type: string
-                        readingSince:
-                          type: string
-                          format: date-time
-                        read:
-                          type: object
-                          properties:
-                            done:
-                              type: integer
-                            total:
-                              type: integer
-                            at:
-                              type: string
-                              format: date-time
-                          required:
-                          - at
-                          - done
-                          - total
-                        beingRead:
-                          type: boolean
-                      required:
-                      - name
-                      - uid
-                  toChooseFrom:
-                    type: array
-                    items:
-                      type: string
-                required:
-                - volumes
+                description: 'Removed: use `orphanedVolumes`.'
+                x-kubernetes-preserve-unknown-fields: true
               disowned:
-                description: 'Deprecated: use `ignored`. It has the same value.'
-                type: array
-                items:
-                  type: string
+                description: 'Removed: use `ignored`.'
+                x-kubernetes-preserve-unknown-fields: true
               unsettled:
-                description: 'Deprecated: use the item of `priorNetworks` with `opening: Possible`.'
+                description: 'Removed: use `priorNetworks`.'
                 x-kubernetes-preserve-unknown-fields: true
               doubted:
-                description: 'Deprecated: use the item of `priorNetworks` with `opening: Doubtful`.'
+                description: 'Removed: use `priorNetworks`.'
                 x-kubernetes-preserve-unknown-fields: true
             x-kubernetes-map-type: atomic
             default:

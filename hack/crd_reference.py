@@ -42,8 +42,9 @@ Tables = dict[str, str]
 def pages() -> dict[str, str]:
     """Return the Markdown of each page, by its path relative to the reference directory."""
     tables: Tables = {}
-    public = {name: text for definition in definitions() for name, text in pages_of(definition, tables).items()}
-    internal = "".join(block for definition in definitions() for block in _internal(definition))
+    crds = definitions(stubs=False)
+    public = {name: text for definition in crds for name, text in pages_of(definition, tables).items()}
+    internal = "".join(block for definition in crds for block in _internal(definition))
     return {**public, INTERNAL_PAGE: _INTERNAL_HEAD + internal}
 
 

@@ -21,7 +21,6 @@ from typing import Any
 
 sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
-from ccf_operator.api.compatibility import with_actual_candidates
 from ccf_operator.contract import layout
 from e2e.bench import by_operator, timeline
 from e2e.bench.__main__ import say
@@ -218,7 +217,7 @@ def _wait_for_choice(recorder: Recorder) -> dict[str, Any]:
     """Return the attempt as it was when its winner was chosen."""
 
     def chosen(events: list[WatchEvent]) -> dict[str, Any] | None:
-        attempts = (with_actual_candidates(dict(status)).get("attempt") or {} for _, status in statuses(events))
+        attempts = (status.get("attempt") or {} for _, status in statuses(events))
         return next((attempt for attempt in attempts if attempt.get("winner")), None)
 
     return recorder.wait_for("a winner is chosen", chosen, within=STEP_TIMEOUT)

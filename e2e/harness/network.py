@@ -10,7 +10,6 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
-from ccf_operator.api.compatibility import with_actual_candidates
 from ccf_operator.ccf.failure_log import suggests_full_disk
 from ccf_operator.model import names
 from e2e.harness.client import Client, Written, missing
@@ -119,7 +118,7 @@ class Network:
         return self.kubectl.get("ccfnetwork", self.name)
 
     def status(self) -> dict[str, Any]:
-        return with_actual_candidates(self.object().get("status") or {})
+        return self.object().get("status") or {}
 
     def replace_status(self, status: dict[str, Any]) -> None:
         """Replace the status, for example with an earlier one."""
@@ -142,7 +141,7 @@ class Network:
         poll = self.kubectl.poller("ccfnetwork", self.name)
 
         def checked() -> dict[str, Any]:
-            status = with_actual_candidates(poll().get("status") or {})
+            status = poll().get("status") or {}
             if not check(status):
                 raise _status_error(status)
             return status

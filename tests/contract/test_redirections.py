@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import asyncio
 import itertools
-import sys
 
 import pytest
 
@@ -14,7 +12,6 @@ from contract.agent_group import P256, AgentGroup, kill, url_of
 from contract.agent_setup import member, service_status
 from contract.proxies import forwarder
 from contract.real_nodes import EXECUTABLE, RealSandbox
-from contract.released_source import release as release
 from contract.sandbox import Sandbox, until
 from contract.url_members import KNOWN, Members, save
 
@@ -106,25 +103,6 @@ async def test_members_find_the_primary_at_their_address_and_follow_no_redirect(
         await plugin.sign_externally("member0", share, "share")
         await poll_through_backup_until("Open")
     assert {entry["node"] for entry in agent.files.audit("Signing")} == {primary.node.node_id}
-
-
-@pytest.mark.extended
-@pytest.mark.parametrize("release", ["3a9ebfb9"], indirect=True)
-async def test_released_plugin_and_agent_recover_at_an_address_that_leads_to_the_primary(agents, release):
-    primary, backup = await recover_with_backup(agents)
-    python, agent = ("env", f"PYTHONPATH={release}", sys.executable, "-m"), agents.members[1].files
-    agent.command = (*python, "ccf_operator.agent")
-
-    async def plugin(line, url=agents.url):
-        words = f"{line} {KNOWN} --url {url} --cert member0_cert.pem --key member0_key.pem --yes".split()
-        return await (await asyncio.create_subprocess_exec(*python, "ccf_operator.cli", *words)).wait()
-
-    assert await plugin("open", url_of(backup)) == Exit.REFUSED
-    assert await plugin("open") == Exit.DONE
-    with agent:
-        await until_status(primary, "WaitingForRecoveryShares")
-        assert await plugin("submit-share --enc-key member0_enc.pem") == Exit.DONE
-        await until_status(primary, "Open")
 
 
 async def test_which_requests_are_redirected(agents, redirections):

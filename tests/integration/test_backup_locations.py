@@ -39,7 +39,6 @@ def submit(request, administrator):
 
 
 def test_valid_locations_are_stored_without_added_fields(submit):
-    """Released plugins reject a spec with a field that they do not know, so no new field may have a default."""
     locations = [
         {"s3": {"bucket": "backups", **KEYS}},
         {"azure": AZURE},

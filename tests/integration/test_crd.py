@@ -15,7 +15,6 @@ from pydantic import BaseModel
 from ccf_operator.api import ccf_settings, exposure, owned_keys
 from ccf_operator.api.archive import CCFArchiveSpec
 from ccf_operator.api.cel_rules import PATTERNS
-from ccf_operator.api.compatibility import from_stored, to_stored
 from ccf_operator.api.pod_additions import IMAGE_PATTERN
 from ccf_operator.api.spec import (
     ALTERNATIVE_NAME_PATTERN,
@@ -25,6 +24,7 @@ from ccf_operator.api.spec import (
     Recovery,
 )
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.api.stored_status import from_stored, to_stored
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.model.durations import DURATION_PATTERN
 from integration.cel_messages import message_of

@@ -14,7 +14,6 @@ import pytest
 from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.ccf.node_responses import NodeAnswers
-from ccf_operator.controller.network_object import to_wire
 from ccf_operator.controller.networks.dropped_status_fields import StatusNotPersisted
 from ccf_operator.controller.networks.loop import FAILURES_BEFORE_EVENT, NetworkLoop
 from ccf_operator.controller.networks.loop_state import Outcome
@@ -318,41 +317,3 @@ def report(control_plane: ControlPlane, namespace: str, pod: str, *, ip: str, st
         "patch", "pod", pod, "--namespace", namespace, "--subresource=status", "--type=merge", "-p", json.dumps(status)
     )
     assert done.returncode == 0, done.stderr
-
-
-def _serving() -> NetworkStatus:
-    node = NodeRecord(name="bank-x-0", volume=VOLUME, generation=0, command=Command.START, planned_at=NOW, serving=True)
-    return NetworkStatus(nodes=[node])
-
-
-@pytest.mark.quick
-async def test_an_unchanged_status_gets_its_deprecated_fields_in_one_write(
-    gateway: Gateway, namespace: str, create_network: Create
-) -> None:
-    network = await with_finalizer(gateway, create_network(minimal()))
-    await gateway.replace_status(namespace, "bank", network["metadata"]["resourceVersion"], to_wire(_serving()))
-    reconciler = reconciler_of(gateway, network, planning(_serving()))
-
-    assert [(await reconciler.reconcile()).outcome for _ in range(2)] == [Outcome.CHANGED, Outcome.SETTLED]
-
-    found = await gateway.get_network(namespace, "bank")
-    assert found is not None
-    assert found["status"]["nodes"][0]["fit"] is True
-    assert (await reconciler_of(gateway, network, planning(_serving())).reconcile()).outcome is Outcome.SETTLED
-
-
-async def test_an_api_server_that_drops_deprecated_fields_does_not_stop_the_loop(
-    gateway: Gateway, namespace: str, create_network: Create, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    network = await with_finalizer(gateway, create_network(minimal()))
-    replace_status = gateway.replace_status
-
-    async def without_fit(namespace: str, name: str, version: str, status: Raw, uid: str) -> Raw:
-        del status["nodes"][0]["fit"]
-        return await replace_status(namespace, name, version, status, uid)
-
-    monkeypatch.setattr(gateway, "replace_status", without_fit)
-    reconciler = reconciler_of(gateway, network, planning(_serving(), CreateClaim(VOLUME)))
-
-    assert [(await reconciler.reconcile()).outcome for _ in range(2)] == [Outcome.CHANGED, Outcome.SETTLED]
-    assert await claims(gateway, namespace) == [VOLUME]

@@ -17,7 +17,6 @@ from ccf_operator.api.service_status import (
     Configuration,
     QuorumEvidence,
 )
-from ccf_operator.model.txid import TxID
 
 
 class CandidateStage(StrEnum):
@@ -196,8 +195,7 @@ class Candidate(StatusModel):
     result: CandidateResult | None = Field(
         default=None,
         description="Outcome of the candidate. Surpassed means that the candidate was not needed, so the operator did "
-        "not wait for it. That value is not stored, because older plugins reject it. When the attempt has a winner, a "
-        "candidate in the stage Done without a result is Surpassed.",
+        "not wait for it.",
     )
     tx_id: RecordedTxID | None = Field(
         default=None,
@@ -677,7 +675,7 @@ class AttemptSummary(StatusModel):
         default_factory=dict, description="Result and TxID of each candidate, by PVC name."
     )
     outcomes: Internal[dict[str, CandidateOutcome] | None] = Field(
-        default=None, description="The content of `candidates` as values. Absent for attempts up to release 0.5.0."
+        default=None, description="The content of `candidates` as values."
     )
     archive_copies: list[str] | None = Field(
         default=None, description="PVC names of the candidates whose ledger was copied from the archive."
@@ -695,20 +693,7 @@ class AttemptSummary(StatusModel):
 
     def outcome(self, volume: str) -> CandidateOutcome | None:
         """Return what the candidate on a volume found, or None if the volume had no candidate."""
-        if self.outcomes is not None:
-            return self.outcomes.get(volume)
-        text = self.candidates.get(volume)
-        return _read_earlier_outcome(text) if text is not None else None
-
-
-def _read_earlier_outcome(text: str) -> CandidateOutcome:
-    """Read the text that releases up to 0.5.0 stored: `<result> <TxID>`, `<result>: <detail>` or `no result`."""
-    first_word, _, rest = text.partition(" ")
-    result = next((known for known in CandidateResult if known == first_word.removesuffix(":")), None)
-    try:
-        return CandidateOutcome(result=result, tx_id=TxID.parse(rest))
-    except ValueError:
-        return CandidateOutcome(result=result)
+        return (self.outcomes or {}).get(volume)
 
 
 class Opening(StrEnum):

@@ -22,12 +22,12 @@ from ccf_operator.api.cel_rules import (
     Rule,
     matching,
 )
-from ccf_operator.api.compatibility import schema_with_deprecated_fields
 from ccf_operator.api.decision import CCFRecoveryDecisionSpec
 from ccf_operator.api.decision_status import CCFRecoveryDecisionStatus
 from ccf_operator.api.owned_keys import REFUSED, field_of, why_owned
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.api.stored_status import schema_with_stubs
 from ccf_operator.model import labels
 
 Schema = dict[str, Any]
@@ -87,9 +87,6 @@ PRINTER_COLUMNS: tuple[Schema, ...] = (
 
 INITIAL_STATUS: Schema = {"observedGeneration": -1}
 """The default status before the first reconcile. Without a status, kstatus would report the object as ready."""
-
-_UNSTORED_DEFAULTS = (("pods", "userAssignment"), ("recovery", "allowUnverifiedVolumes"))
-"""The fields that the API server must not add to a spec, because the plugin of version 0.1.0 rejects unknown fields."""
 
 _ATOMIC: Schema = {"x-kubernetes-map-type": "atomic"}
 """Makes the status atomic. Managed fields for each status field would be a third of every read and write."""
@@ -278,20 +275,11 @@ def _with_owned_keys(spec: Schema) -> Schema:
     return spec
 
 
-def _without_unstored_defaults(spec: Schema) -> Schema:
-    """Return the spec's schema without the defaults of `_UNSTORED_DEFAULTS`. The models still apply them."""
-    spec = deepcopy(spec)
-    for section, name in _UNSTORED_DEFAULTS:
-        parent = spec["properties"][section]
-        del parent["default"][name], parent["properties"][name]["default"]
-    return spec
-
-
-def definition(*, deprecated_fields: bool = True) -> Schema:
-    """Return the CRD of CCFNetwork. The operator also works with a CRD that lacks the deprecated fields."""
+def definition(*, stubs: bool = True) -> Schema:
+    """Return the CRD of CCFNetwork. The stubs keep the status fields that only earlier releases wrote."""
     status = without_defaults(structural(NetworkStatus, ".status"))
-    if deprecated_fields:
-        status = schema_with_deprecated_fields(status)
+    if stubs:
+        status = schema_with_stubs(status)
     return _definition(
         kind=labels.KIND,
         plural=labels.PLURAL,
@@ -299,7 +287,7 @@ def definition(*, deprecated_fields: bool = True) -> Schema:
         columns=PRINTER_COLUMNS,
         description="A CCFNetwork runs one CCF service and manages it through its entire lifecycle, including "
         "disaster recovery.",
-        spec=_without_unstored_defaults(_with_owned_keys(structural(CCFNetworkSpec, ".spec"))),
+        spec=_with_owned_keys(structural(CCFNetworkSpec, ".spec")),
         status={**status, **_ATOMIC, "default": INITIAL_STATUS},
         rules=RULES[""],
         scale={
@@ -365,9 +353,15 @@ def archive_definition() -> Schema:
     )
 
 
-def definitions() -> tuple[Schema, ...]:
+def definitions(*, stubs: bool = True) -> tuple[Schema, ...]:
     """Return all CRDs."""
-    return definition(), decision_definition(), backup_definition(), schedule_definition(), archive_definition()
+    return (
+        definition(stubs=stubs),
+        decision_definition(),
+        backup_definition(),
+        schedule_definition(),
+        archive_definition(),
+    )
 
 
 def _with_initial_status(status: Schema) -> Schema:

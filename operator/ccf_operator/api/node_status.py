@@ -170,16 +170,10 @@ class Ended(StatusModel):
 
     @model_validator(mode="before")
     @classmethod
-    def _sync_never_ran(cls, data: Any) -> Any:
-        """Copy the value between `neverRan` and `reason`, because previous operator releases store only `reason`."""
-        if not isinstance(data, dict):
-            return data
-        why = data.get("neverRan", data.get("never_ran"))
-        if why is not None:
-            return {"reason": str(why), **data}
-        if data.get("evidence") == TerminationEvidence.NEVER_STARTED and data.get("reason") in set(NeverRan):
-            return {**data, "neverRan": data["reason"]}
-        return data
+    def _default_reason(cls, data: Any) -> Any:
+        """Use the value of `neverRan` as the `reason`, unless there is another one."""
+        why = data.get("neverRan", data.get("never_ran")) if isinstance(data, dict) else None
+        return data if why is None else {"reason": str(why), **data}
 
 
 class Machine(StatusModel):

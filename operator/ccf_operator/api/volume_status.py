@@ -2,15 +2,9 @@
 
 from __future__ import annotations
 
-import re
-from typing import Any
-
-from pydantic import Field, model_validator
+from pydantic import Field
 
 from ccf_operator.api.base import Internal, Moment, OpenEnum, RecordedTxID, StatusModel
-
-_INTERRUPTION = re.compile(r'"\w+":|exited with code (0|137|143|255)\.|container could not be located')
-"""What release 0.3.0 stored as the problem of a killed scrubber: its JSON log, its exit code or the kubelet's note."""
 
 
 class ReservedGeneration(StatusModel):
@@ -105,13 +99,6 @@ class LedgerCheck(StatusModel):
     capacity: Internal[str | None] = Field(
         default=None, description="Capacity of the PVC at the time of the scrub, as a Kubernetes quantity."
     )
-
-    @model_validator(mode="before")
-    @classmethod
-    def _read_earlier_interruption(cls, data: Any) -> Any:
-        is_earlier = isinstance(data, dict) and data.get("interruptions") is None
-        is_interruption = is_earlier and _INTERRUPTION.search(str(data.get("problem")))
-        return {**data, "problem": None, "failure": None, "interruptions": 1} if is_interruption else data
 
 
 class StagedDiskSpace(StatusModel):

@@ -9,10 +9,10 @@ from pydantic import ValidationError
 
 from ccf_operator.api.archive import CCFArchiveSpec, CCFArchiveStatus
 from ccf_operator.api.base import BRIEF, StatusModel
-from ccf_operator.api.compatibility import from_stored
 from ccf_operator.api.references import LocalRef
 from ccf_operator.api.spec import CCFNetworkSpec, Constitution
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.api.stored_status import from_stored
 from ccf_operator.ccf.failure_log import refused_attestation
 from ccf_operator.domain.observation import ArchiveView
 from ccf_operator.kube.gateway import Raw
@@ -22,7 +22,7 @@ from ccf_operator.model.names import NetworkRef
 LARGEST_STATUS = 512 * 1024
 """The bytes above which the wording of a status is shortened.
 
-etcd stores 1.5 MiB by default. That must also hold the spec, the annotations and the deprecated copies of fields.
+etcd stores 1.5 MiB by default. That must also hold the spec and the annotations.
 """
 
 
@@ -103,7 +103,7 @@ def archive_view(raw: Raw) -> ArchiveView:
 
 
 def to_wire(status: StatusModel) -> dict[str, Any]:
-    """Return a status as JSON. Pass a network's status through `compatibility.to_stored` before you write it."""
+    """Return a status as JSON. Pass a network's status through `stored_status.to_stored` before you write it."""
     complete = status.model_dump(mode="json", by_alias=True, exclude_none=True)
     if _stored_size(complete) <= LARGEST_STATUS:
         return complete

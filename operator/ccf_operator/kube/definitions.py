@@ -166,7 +166,7 @@ class Definitions:
 def _expected() -> tuple[tuple[str, str, dict[str, Any]], ...]:
     """Return each kind with its plural and its CRD. The result is cached, because generating it blocks the loop."""
     return (
-        (labels.KIND, labels.PLURAL, crd.definition(deprecated_fields=False)),
+        (labels.KIND, labels.PLURAL, crd.definition(stubs=False)),
         (labels.DECISION_KIND, labels.DECISION_PLURAL, crd.decision_definition()),
         (labels.BACKUP_KIND, labels.BACKUP_PLURAL, crd.backup_definition()),
         (labels.SCHEDULE_KIND, labels.SCHEDULE_PLURAL, crd.schedule_definition()),

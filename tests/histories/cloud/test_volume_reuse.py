@@ -8,6 +8,7 @@ from datetime import timedelta
 
 import pytest
 
+from ccf_operator.api.attempt_status import CandidateOutcome
 from ccf_operator.model.labels import VOLUME_ANNOTATION
 from histories.service.unattended_recovery import assert_reopens
 from model.checks.cloud_invariants import check_surplus_claims
@@ -169,10 +170,9 @@ def test_volumes_of_the_previous_service_are_surplus_only_if_the_winner_is_known
     assert surplus(history)
     assert not {node.volume for node in failing}.intersection(surplus(history))
     check_surplus_claims(history)
-    history.status.history[0].outcomes = None
     for volume in history.status.volumes:
         volume.continued_by = None  # Release 0.3.0 did not record this, and gave every volume a candidate.
-        history.status.history[0].candidates.setdefault(volume.name, "Surpassed")
+        history.status.history[0].outcomes.setdefault(volume.name, CandidateOutcome(result="Surpassed"))
     history.settle()
     assert bool(surplus(history)) != with_loss
 

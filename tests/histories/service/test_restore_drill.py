@@ -9,11 +9,11 @@ from types import SimpleNamespace
 import pytest
 from hypothesis import given, settings
 
-from ccf_operator.api.compatibility import from_stored, needs_rewrite, to_stored
 from ccf_operator.api.decision import Action
 from ccf_operator.api.restore_status import RestoreDrillStatus
 from ccf_operator.api.spec import Restore
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.api.stored_status import from_stored, to_stored
 from ccf_operator.cli.errors import Failure
 from ccf_operator.cli.sessions.service import expected_service
 from ccf_operator.contract.scan_report import ScanReport, dump_report, parse_report
@@ -239,7 +239,6 @@ def test_operator_without_drills_finds_no_service_to_continue():
     marked = drill.spec
     stored = to_stored(to_wire(drill.status))
     assert from_stored(stored) == to_wire(drill.status)
-    assert not needs_rewrite(stored)
     del stored["restoreDrill"]
     drill.spec = original().spec
     drill.restore_status(NetworkStatus.model_validate(from_stored(stored)))

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 
 import httpx
 
-from ccf_operator.api.compatibility import from_stored
+from ccf_operator.api.stored_status import from_stored
 from ccf_operator.model import labels
 from integration.world.api import Api, ApiError, Raw
 from integration.world.kubelet import Kubelet

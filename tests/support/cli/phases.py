@@ -10,8 +10,8 @@ from datetime import datetime, timedelta
 from functools import cache
 from typing import Any
 
-from ccf_operator.api.compatibility import to_stored
 from ccf_operator.api.decision import Action
+from ccf_operator.api.stored_status import to_stored
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.cli.cluster.network import Network, Pod
 from model.history import History

@@ -31,6 +31,32 @@ def copy_volume(release: str, target: Path) -> Path:
     return target
 
 
+_CURRENT_NAMES = {
+    "found": "orphanedVolumes",
+    "disowned": "ignored",
+    "seen": "observation",
+    "fit": "serving",
+    "membersOf": "nodeVolumes",
+}
+
+
+def with_current_names(stored: dict[str, Any]) -> dict[str, Any]:
+    """Return a status fixture with each value where today's status has it. This shares no code with the migration."""
+
+    def rename(record: dict[str, Any]) -> dict[str, Any]:
+        return {_CURRENT_NAMES.get(name, name): value for name, value in record.items()}
+
+    status = json.loads(json.dumps(stored), object_hook=rename)
+    if drill := status.get("restoreDrill"):
+        status |= json.loads(drill.pop("state"))
+    if attempt := status.get("attempt"):
+        assert attempt.pop("givenUp", []) == []
+        attempt["candidates"] = [one for one in attempt["candidates"] if "placeholder" not in one]
+        if "approvedLoss" in attempt.get("winner", {}):
+            attempt["approvedLoss"] = attempt["winner"].pop("approvedLoss")
+    return status
+
+
 def lost(stored: Any, today: Any, path: str = "") -> Iterator[str]:
     """Yield the path of each stored value that is missing or different today. Added fields do not count."""
     if isinstance(stored, dict) and isinstance(today, dict):

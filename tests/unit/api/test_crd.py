@@ -193,7 +193,7 @@ def test_shortened_crd_validates_like_the_models(installed):
     assert {path: _validation(field) for path, field in installed.items()} == expected
 
 
-@pytest.mark.parametrize("warning", ["Internal", "Deprecated", "Not allowed"])
+@pytest.mark.parametrize("warning", ["Internal", "Removed", "Not allowed"])
 def test_shortened_crd_still_warns_against_using_a_field(installed, warning):
     fields = {path: field for path, field in _fields(_schema()) if not path.endswith("[]")}
     marked = [path for path, field in fields.items() if field.get("description", "").startswith(warning)]

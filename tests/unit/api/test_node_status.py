@@ -2,7 +2,7 @@ from __future__ import annotations
 
 import pytest
 
-from ccf_operator.api.node_status import Ended, NeverRan, NodeRecord, StopReason
+from ccf_operator.api.node_status import NodeRecord, StopReason
 
 WRITTEN = {"name": "a", "volume": "v", "generation": 0, "command": "Join", "plannedAt": "2026-01-01T00:00:00Z"}
 
@@ -19,21 +19,3 @@ WRITTEN = {"name": "a", "volume": "v", "generation": 0, "command": "Join", "plan
 )
 def test_known_stop_reason_is_parsed_and_an_unknown_one_becomes_other(word: str | None, read: object) -> None:
     assert NodeRecord.model_validate({**WRITTEN, "stop": word}).stop is read
-
-
-@pytest.mark.parametrize(
-    ("evidence", "reason", "read"),
-    [
-        ("NeverStarted", "StageFailed", NeverRan.STAGE_FAILED),
-        ("NeverStarted", "NeverCreated", NeverRan.NEVER_CREATED),
-        ("NeverStarted", "Evicted", None),
-        ("NeverStarted", None, None),
-        ("ContainerTerminated", "Error", None),
-    ],
-)
-def test_never_ran_is_derived_from_the_reason_that_an_earlier_release_stored(
-    evidence: str, reason: str | None, read: NeverRan | None
-) -> None:
-    ended = Ended.model_validate({"evidence": evidence, "at": "2026-01-01T00:00:00Z", "reason": reason})
-    assert ended.never_ran is read
-    assert ended.reason == reason

@@ -11,11 +11,10 @@ import pytest
 
 from ccf_operator.api.attempt_status import Opening
 from ccf_operator.api.base import MalformedTxID
-from ccf_operator.api.compatibility import from_stored
-from ccf_operator.api.crd import definition
 from ccf_operator.api.node_status import StopReason
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.api.stored_status import from_stored
 from ccf_operator.model.txid import TxID
 
 RELEASED_STATUSES: dict[str, Any] = json.loads((Path(__file__).parent / "statuses_before.json").read_text())
@@ -24,7 +23,6 @@ RELEASED_STATUSES: dict[str, Any] = json.loads((Path(__file__).parent / "statuse
 
 EARLIER_NAMES = {
     "fit": "serving",
-    "madeOf": "specDigest",
     "disowned": "ignored",
     "membersOf": "nodeVolumes",
     "seen": "observation",
@@ -32,7 +30,7 @@ EARLIER_NAMES = {
 """The current name of each field that was renamed after version 0.1.0."""
 
 
-ADDED = {"outOfMemory", "neverRan", "placement"}
+ADDED = {"outOfMemory", "neverRan", "outcomes", "placement"}
 """Fields that were added after version 0.1.0."""
 
 
@@ -131,20 +129,6 @@ def test_stop_reasons_of_an_earlier_release_are_mapped_to_current_values() -> No
     node = RELEASED_STATUSES["Recovering/Joining"]["nodes"][0]
     read = _read({"nodes": [{**node, "stop": word} for word in ("Stranded", "NoSuchWord")]})
     assert [record.stop for record in read.nodes] == [StopReason.ROLLED_BACK, StopReason.OTHER]
-
-
-def test_crd_keeps_the_status_fields_of_earlier_releases() -> None:
-    served = definition()["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["status"]["properties"]
-    assert {"found", "orphanedVolumes", "disowned", "ignored"} <= served.keys()
-    assert {"unsettled", "doubted", "priorNetworks"} <= served.keys()
-    attempt = served["attempt"]["properties"]
-    assert {"unsettled", "baseAttempt", "givenUp", "approvedLoss"} <= attempt.keys()
-    assert "approvedLoss" in attempt["winner"]["properties"]
-    assert {"fit", "serving", "strandedSince", "rolledBackSince"} <= served["nodes"]["items"]["properties"].keys()
-    assert "Stranded" in served["nodes"]["items"]["properties"]["stop"]["enum"]
-    assert "doubtful" in served["volumes"]["items"]["properties"]
-    evidence = served["quorum"]["properties"]["evidence"]["items"]
-    assert {"seen", "observation"} <= evidence["properties"].keys() - evidence["required"]
 
 
 def test_malformed_transaction_id_round_trips_unchanged() -> None:

@@ -1,11 +1,8 @@
-"""Tests `init --unattended`, and that the commands without it still write the released files."""
+"""Tests `init --unattended`."""
 
 from __future__ import annotations
 
-import os
 import re
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -14,8 +11,7 @@ import yaml
 from ccf_operator.cli.app import run
 from ccf_operator.cli.errors import Exit
 from support.consortium import voting_rules
-from support.releases.released_checkouts import unpack
-from unit.cli.new_networks import CREATE, INIT, admit_dry_runs, files, written_network
+from unit.cli.new_networks import CREATE, INIT, files, written_network
 from unit.cli.new_networks import kubectl as kubectl
 
 UNATTENDED = [*INIT, "--unattended", "--member=a", "--member=b", "--member=c"]
@@ -97,37 +93,3 @@ def test_risky_choice_gets_a_warning(options, warning, capsys):
     Path("votes.js").write_text(voting_rules.constitution("yes * 2 > voters", "!data?.is_operator") + APPLY)
     assert run([*UNATTENDED, *options]) == Exit.DONE
     assert warning in " ".join(capsys.readouterr().err.split())
-
-
-@pytest.fixture(scope="module")
-def released_plugin(tmp_path_factory):
-    return unpack("5a2af9da", tmp_path_factory.mktemp("release"), "operator") / "operator"
-
-
-@pytest.mark.parametrize(
-    "command",
-    [
-        INIT,
-        [*INIT, "-n", "prod", "--member=a", "--member=b", "--operator-member", "--nodes=5", "--storage-class=fast"],
-    ],
-    ids=" ".join,
-)
-def test_command_without_the_option_writes_the_bytes_of_release_0_5(command, released_plugin, kubectl):
-    admit_dry_runs(kubectl)
-    script = "import sys, ccf_operator.cli.app as app; print(app.__file__); app.run(sys.argv[1:])"
-    environment = os.environ | {"PYTHONPATH": str(released_plugin)}
-    done = subprocess.run([sys.executable, "-c", script, *command], env=environment, capture_output=True, text=True)
-    assert done.stdout.startswith(str(released_plugin)), done.stderr
-    Path("bank").rename("released")
-    run(command)  # It reuses the keys that the release generated.
-    released = {path.relative_to("released"): content for path, content in files("released").items()}
-    assert Path("network.yaml") in released
-    written = {path.relative_to("bank"): content for path, content in files("bank").items()}
-    assert written.keys() >= released.keys()
-    changed = {path.as_posix() for path in written if written[path] != released.get(path)}
-    access = {"operator-access.yaml", "kustomization.yaml"} if "--operator-member" in command else set()
-    assert changed == {"constitution/members.js", "constitution/voting.js", *access}
-
-    before = files("released")
-    assert run([*command, "--directory=released"]) == Exit.DONE
-    assert files("released") == before

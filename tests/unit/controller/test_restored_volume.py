@@ -7,8 +7,8 @@ from unittest.mock import AsyncMock
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from ccf_operator.api.compatibility import to_stored
 from ccf_operator.api.restore_status import RestoredBackup
+from ccf_operator.api.stored_status import to_stored
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, read_annotation, write_annotation
 from ccf_operator.controller.execute.effect_checks import NotRenderable, check_no_second_service
 from ccf_operator.controller.execute.executor import Executor

@@ -252,7 +252,6 @@ async def test_reconcile_does_not_wait_for_its_warnings():
     reconciler = Reconciler(
         network.executor.gateway, observer, network.executor, lambda _: plan, "default", "bank", given.UID
     )
-    reconciler.status_writer.needs_rewrite = Mock(return_value=False)
 
     await reconciler.reconcile()
 

@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.attempt_status import Attempt, AttemptResult
-from ccf_operator.api.compatibility import from_stored
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.api.stored_status import from_stored
 from ccf_operator.ccf.node_responses import ConsensusConfig, ConsensusDetails, NodeAnswers
 from ccf_operator.ccf.states import ServiceState, StartupState
 from ccf_operator.domain.decide import decide

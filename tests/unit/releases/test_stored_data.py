@@ -7,8 +7,8 @@ import shutil
 
 import pytest
 
-from ccf_operator.api.compatibility import to_stored
 from ccf_operator.api.status import Phase
+from ccf_operator.api.stored_status import from_stored, to_stored
 from ccf_operator.backup.archive.log_writer import LogWriter
 from ccf_operator.backup.archive.signalling import is_copy, is_written_by_alias
 from ccf_operator.backup.restoring import restore
@@ -28,7 +28,7 @@ from support.backups.copies import store_in, wanted
 from support.backups.followed_archive import EAST, WEST
 from support.domain.given import claim, spec
 from support.ledgers.volumes import fingerprints, plan, silent
-from support.releases.released import FIXTURES, RELEASES, copy_volume, lost, read, releases_with
+from support.releases.released import FIXTURES, RELEASES, copy_volume, lost, read, releases_with, with_current_names
 
 STATUSES = sorted(str(path.relative_to(FIXTURES)) for path in FIXTURES.glob("*/status/*.json"))
 WITH_REVISIONS = WITH_BACKUPS = [release for release in RELEASES if release != "7e05a18"]
@@ -37,15 +37,21 @@ WITH_REVISIONS = WITH_BACKUPS = [release for release in RELEASES if release != "
 @pytest.mark.parametrize("release", RELEASES)
 def test_release_has_a_status_fixture_for_every_phase(release) -> None:
     phases = {json.loads(path.read_bytes())["phase"] for path in (FIXTURES / release / "status").iterdir()}
-    prefix = "CCFNetwork.status.phase="
-    released = {one.removeprefix(prefix) for one in read(release, "surface.json")["enum values"] if prefix in one}
-    assert phases == released <= set(Phase)
+    assert phases == set(Phase)
 
 
 @pytest.mark.parametrize("file", STATUSES)
 def test_a_status_loses_no_value(file) -> None:
     stored = json.loads((FIXTURES / file).read_bytes())
-    assert list(lost(stored, to_stored(to_wire(status_of({"metadata": {}, "status": stored}))))) == []
+    written = to_wire(status_of({"metadata": {}, "status": stored}))
+    assert list(lost(with_current_names(stored), written)) == []
+    assert from_stored(to_stored(written)) == written
+
+
+@pytest.mark.parametrize("release", releases_with("status/surpassed.json"))
+def test_surpassed_candidate_keeps_its_result(release) -> None:
+    attempt = status_of({"metadata": {}, "status": read(release, "status/surpassed.json")}).attempt
+    assert [candidate.result for candidate in attempt.candidates].count("Surpassed") == 1
 
 
 @pytest.mark.parametrize("release", WITH_REVISIONS)

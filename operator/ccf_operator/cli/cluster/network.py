@@ -8,8 +8,8 @@ from datetime import datetime
 from typing import Any
 
 from ccf_operator.api.archive import CCFArchiveSpec, CCFArchiveStatus
-from ccf_operator.api.compatibility import from_stored
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.api.stored_status import from_stored
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed, Object, cluster_failure
 from ccf_operator.cli.cluster.tolerant_reading import read_spec, read_status
 from ccf_operator.cli.errors import Exit, Failure

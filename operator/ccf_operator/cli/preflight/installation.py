@@ -61,7 +61,7 @@ def judge_crds(schemas: Mapping[str, Object] | Refused, pods: Sequence[OperatorP
         message = f"The API server does not serve {', '.join(absent)}."
         skipped = (Finding(check, Result.SKIPPED, message, _INSTALL) for check in (FOR_OPERATOR, FOR_PLUGIN))
         return [Finding(INSTALLED, Result.FAILURE, message, _INSTALL), *skipped]
-    network = crd.definition(deprecated_fields=False)
+    network = crd.definition(stubs=False)
     missing = _differences(own | {network["spec"]["names"]["kind"]: _schema(network)}, schemas)
     unknown = _differences({kind: schemas[kind] for kind in own}, own)
     installed = Finding(INSTALLED, Result.PASS, "The API server serves all required CRDs.")

@@ -60,8 +60,6 @@ async def confirm_idle(reconciler: Reconciler, cached: CachedReads) -> Result | 
     version = resource_version(raw)
     if reconciler.read_version not in ("", version):
         return None  # The network has changed since the last reconcile, or the cache is behind that reconcile.
-    if reconciler.status_writer.needs_rewrite(raw):
-        return None  # The deprecated fields that older plugins read must be written.
     try:
         with reconciler.observer.reading_from(cached):
             observation = await reconciler.observe(raw)

@@ -127,7 +127,7 @@ class Reconciler:
 
         # 3. Write the status.
         after = to_wire(plan.status)
-        must_write = after != before or self.status_writer.needs_rewrite(raw)
+        must_write = after != before
         if must_write:
             write_began = asyncio.get_running_loop().time()
             try:

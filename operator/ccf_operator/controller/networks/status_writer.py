@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any
 
-from ccf_operator.api.compatibility import needs_rewrite, to_stored
+from ccf_operator.api.stored_status import to_stored
 from ccf_operator.controller.network_object import status_json
 from ccf_operator.controller.networks.dropped_status_fields import Status, StatusPersistence
 from ccf_operator.kube.errors import Conflict
@@ -28,16 +28,6 @@ class StatusWriter:
 
     gateway: Gateway
     persistence: StatusPersistence = field(default_factory=StatusPersistence)
-    _drops_deprecated_fields: bool = False
-    """Whether the API server dropped deprecated fields from the last write, so that another write would not help."""
-
-    def needs_rewrite(self, raw: Raw) -> bool:
-        """Return whether the status must be written even if its content is unchanged.
-
-        That is the case if the deprecated fields that older plugins read are not up to date, for example after an
-        upgrade of the operator.
-        """
-        return not self._drops_deprecated_fields and needs_rewrite(raw.get("status") or {})
 
     def check_read(self, raw: Raw) -> None:
         """Raise StatusNotPersisted if the status has lost fields since it was last read or written."""
@@ -78,7 +68,6 @@ class StatusWriter:
             metadata["namespace"], metadata["name"], metadata["resourceVersion"], to_stored(status), metadata["uid"]
         )
         self.persistence.written(resource_version(written), status, status_json(written))
-        self._drops_deprecated_fields = needs_rewrite(written.get("status") or {})
         return written
 
 

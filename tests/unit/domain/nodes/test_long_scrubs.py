@@ -88,8 +88,6 @@ def test_scrubber_without_enough_memory_is_reported_without_its_log():
 @pytest.mark.parametrize(
     ("problem", "failure", "members", "expected"),
     [
-        pytest.param(LOG, ScrubFailure.OTHER, "ab", ["v-a", "v-b"], id="log that 0.3.0 stored"),
-        pytest.param("The container exited with code 255.", ScrubFailure.OTHER, "ab", ["v-a", "v-b"], id="no log"),
         pytest.param("PermissionError: gen-0", ScrubFailure.OTHER, "ab", [], id="helpers are denied access"),
         pytest.param("PermissionError: gen-0", ScrubFailure.OTHER, "b", ["v-b"], id="its node had left"),
         pytest.param("OSError: Input/output error", ScrubFailure.DISK_ERROR, "ab", ["v-b"], id="one disk failed"),

@@ -44,14 +44,12 @@ from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.backup.verification import verify_stored, verify_volume
 from ccf_operator.contract import archive, backup_report, backup_search, scan_report
 from ccf_operator.contract.archive import ArchiveOrder, ArchiveReport, Task
-from ccf_operator.contract.backup_listing import parse_location
 from ccf_operator.contract.backup_order import (
     CopyOrder,
+    Location,
     RestoreOrder,
     VerifyOrder,
-    copy_order,
-    restore_order,
-    verify_order,
+    parse_order,
 )
 from ccf_operator.contract.backup_report import BackupReport, Failure
 from ccf_operator.contract.scan_report import ScanReport
@@ -100,7 +98,7 @@ def _copy(options: argparse.Namespace) -> tuple[bool, str]:
         store = open_at(order.location, bytes_per_second=order.bytes_per_second)
         return copy_ledger(options.volume, order, store, options.scratch, say)
 
-    report = _run(options, copy_order, work, _failed_backup)
+    report = _run(options, CopyOrder, work, _failed_backup)
     return report.problem is not None, backup_report.dump_report(report)
 
 
@@ -110,7 +108,7 @@ def _verify(options: argparse.Namespace) -> tuple[bool, str]:
             return verify_volume(options.volume, order.generation, say)
         return verify_stored(open_at(order.location), order.backup, options.scratch, say)
 
-    report = _run(options, verify_order, work, _failed_backup)
+    report = _run(options, VerifyOrder, work, _failed_backup)
     return not report.verified, backup_report.dump_report(report)
 
 
@@ -122,14 +120,14 @@ def _find(options: argparse.Namespace) -> tuple[bool, str]:
             return BackupReport(verified=False, problem=f"The PVC has no directory {order.location.prefix}.")
         return find_stored(open_at(order.location), order.backup)
 
-    report = _run(options, verify_order, work, _failed_backup)
+    report = _run(options, VerifyOrder, work, _failed_backup)
     return report.existing is None, backup_report.dump_report(report)
 
 
 def _search(options: argparse.Namespace) -> tuple[bool, str]:
     where = "the location"
     try:
-        location = parse_location(options.order)
+        location = parse_order(Location, options.order)
         where = f"the prefix {location.prefix} in {f'bucket {location.bucket}' if location.bucket else 'the PVC'}"
         result, message = search(location, options.store, options.own)
     except _FAILURES as error:
@@ -144,7 +142,7 @@ def _restore(options: argparse.Namespace) -> tuple[bool, str]:
             return read_restored_snapshot(options.volume, say)
         return (restore_archive if order.archive else restore)(options.volume, order, open_at(order.location), say)
 
-    report = _run(options, restore_order, work, _failed_restore)
+    report = _run(options, RestoreOrder, work, _failed_restore)
     has_only_problems = report == ScanReport(problems=report.problems, unrestorable=report.unrestorable)
     limit = scan_report.MAX_RESTORE_TEXT if has_only_problems else scan_report.MAX_TEXT
     return report.annotation is None, scan_report.dump_report(report, limit)
@@ -219,13 +217,13 @@ def _signal(order: ArchiveOrder, options: argparse.Namespace, step: Callable[[Si
 
 def _run(
     options: argparse.Namespace,
-    parse: Callable[[str], _Order],
+    kind: type[_Order],
     work: Callable[[_Order, _OpenStore, Say], Result],
     failed: Callable[[Exception], Result],
 ) -> Result:
     """Parse the order and run `work` within its progress deadline. `failed` returns the report for an error."""
     try:
-        order = parse(options.order)
+        order = parse_order(kind, options.order)
         activity, deadline = Activity(say), timedelta(seconds=order.progress_deadline)
         open_at = partial(open_store, mounted=options.store, patience=deadline, advance=activity.advance)
         return run_with_deadline(lambda: work(order, open_at, activity.say), activity, deadline)

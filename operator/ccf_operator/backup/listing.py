@@ -18,8 +18,8 @@ from ccf_operator.backup.earlier_versions import EarlierVersions
 from ccf_operator.backup.object_store import ARCHIVE, EXPIRED, FILES, MANIFESTS, BackupStore, backup_named_by
 from ccf_operator.backup.opening import open_store
 from ccf_operator.backup.store_errors import StoreFailed
-from ccf_operator.contract.backup_listing import ListedBackup, Listing, log_line, parse_location
-from ccf_operator.contract.backup_order import Location
+from ccf_operator.contract.backup_listing import ListedBackup, Listing, log_line
+from ccf_operator.contract.backup_order import Location, parse_order
 
 REQUEST_TIMEOUT = timedelta(seconds=40)
 """The time limit for each request. It is short, because a user is waiting."""
@@ -113,4 +113,4 @@ def _joined(prefix: str, path: str) -> str:
 
 
 if __name__ == "__main__":
-    print(log_line(list_location(parse_location(sys.argv[1]), Path(sys.argv[2]))))
+    print(log_line(list_location(parse_order(Location, sys.argv[1]), Path(sys.argv[2]))))

@@ -14,7 +14,7 @@ from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.api.site_status import UNNAMED_SITE, Absence
 from ccf_operator.contract.backup_order import Location
 from ccf_operator.contract.backup_report import Failure
-from ccf_operator.contract.pod_report import UNREADABLE, load_report
+from ccf_operator.contract.pod_report import read_report
 from ccf_operator.contract.site_signals import Standbys
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
 
@@ -192,7 +192,4 @@ class ArchiveReport(ApiModel):
 
 def parse_report(text: str) -> ArchiveReport | None:
     """Parse a report. Return None for any other text."""
-    try:
-        return ArchiveReport.model_validate(load_report(text))
-    except UNREADABLE:
-        return None
+    return read_report(ArchiveReport, text)

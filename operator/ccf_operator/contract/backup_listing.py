@@ -94,14 +94,6 @@ def dump_location(location: Location) -> str:
     return json.dumps(asdict(location), separators=(",", ":"))
 
 
-def parse_location(text: str) -> Location:
-    """Parse an order that `dump_location` wrote. Raises ValueError."""
-    try:
-        return Location(**json.loads(text))
-    except TypeError as error:
-        raise ValueError("The order has an unknown format. The plugin may be newer than the image.") from error
-
-
 def log_line(listing: Listing) -> str:
     """Return the line that the pod prints."""
     return _MARKER + json.dumps(listing.model_dump(mode="json", by_alias=True), separators=(",", ":"))

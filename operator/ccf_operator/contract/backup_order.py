@@ -8,10 +8,14 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from dataclasses import asdict, dataclass, fields
+from dataclasses import asdict, dataclass
 from datetime import UTC, date, datetime
 from enum import StrEnum
-from typing import Any
+from typing import Any, TypeVar
+
+from ccf_operator.contract.typed_json import adapter
+
+T = TypeVar("T")
 
 AUTHORITIES = "certificate-authorities.pem"
 """The file with additional CA certificates for the bucket's endpoint. It is in the directory of the credentials."""
@@ -51,9 +55,6 @@ class Location:
     proxy: str | None = None
     no_proxy: str | None = None
     virtual_hosted: bool = False
-
-    def __post_init__(self) -> None:
-        object.__setattr__(self, "provider", Provider(self.provider))  # JSON holds it as text.
 
 
 @dataclass(frozen=True)
@@ -149,33 +150,9 @@ def dump_order(order: CopyOrder | VerifyOrder | RestoreOrder) -> str:
     return json.dumps(asdict(order), separators=(",", ":"))
 
 
-def copy_order(text: str) -> CopyOrder:
-    """Parse a CopyOrder that `dump_order` wrote. Raises ValueError if it is not JSON or has unknown fields."""
-    found = _read(text, CopyOrder)
-    retention = Retention(**found["retention"]) if found.get("retention") else None
-    names = {key: tuple(found.get(key, ())) for key in ("intact", "damaged")}
-    return CopyOrder(**{**found, **names, "location": Location(**found["location"]), "retention": retention})
-
-
-def verify_order(text: str) -> VerifyOrder:
-    """Parse a VerifyOrder that `dump_order` wrote. Raises ValueError if it is not JSON or has unknown fields."""
-    found = _read(text, VerifyOrder)
-    return VerifyOrder(**{**found, "location": _location(found)})
-
-
-def restore_order(text: str) -> RestoreOrder:
-    """Parse a RestoreOrder that `dump_order` wrote. Raises ValueError if it is not JSON or has unknown fields."""
-    found = _read(text, RestoreOrder)
-    return RestoreOrder(**{**found, "location": _location(found)})
-
-
-def _location(order: Mapping[str, Any]) -> Location | None:
-    return Location(**order["location"]) if order["location"] else None
-
-
-def _read(text: str, kind: type[CopyOrder | VerifyOrder | RestoreOrder]) -> dict[str, Any]:
-    found = json.loads(text)
-    known = {field.name for field in fields(kind)}
-    if not isinstance(found, dict) or not found.keys() <= known:
-        raise ValueError("The order has an unknown format. A different operator release may have written it.")
-    return found
+def parse_order(kind: type[T], text: str) -> T:
+    """Parse an order. Raises ValueError if it is not JSON, or has unknown or invalid fields."""
+    try:
+        return adapter(kind).validate_json(text, extra="forbid")
+    except ValueError as error:
+        raise ValueError("The order has an unknown format. A different release may have written it.") from error

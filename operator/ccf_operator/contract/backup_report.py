@@ -9,10 +9,10 @@ import json
 from dataclasses import asdict, dataclass
 from datetime import UTC, datetime
 from enum import StrEnum
-from typing import Any
+from typing import Annotated, Any
 
-from ccf_operator.contract.pod_report import UNREADABLE, load_report
-from ccf_operator.model.txid import TxID
+from ccf_operator.contract.pod_report import read_report
+from ccf_operator.contract.typed_json import ReadAs, TxIDText
 
 _LIMIT = 700
 MAX_REMOVED = 20
@@ -53,7 +53,7 @@ class BackupReport:
     `existing` describes a stored backup that has the requested name, but that another CCFBackup object created.
     """
 
-    tx_id: TxID | None = None
+    tx_id: TxIDText | None = None
     recovery_count: int = 0
     service_key: str | None = None
     first_service_key: str | None = None
@@ -75,7 +75,7 @@ class ExistingBackup:
     """A stored backup according to its manifest: its content, its creation time and the network that it comes from."""
 
     content: BackupReport
-    created_at: datetime
+    created_at: Annotated[datetime, ReadAs(datetime, lambda moment: moment.astimezone(UTC))]
     network: str
     namespace: str
     network_uid: str
@@ -90,6 +90,8 @@ def _to_fields(report: BackupReport) -> dict[str, Any]:
     short = {name: text[:_LIMIT] for name in ("problem", "damage") if (text := getattr(report, name)) is not None}
     tx_id = str(report.tx_id) if report.tx_id is not None else None
     fields = {**asdict(report), **short, "tx_id": tx_id, "removed": report.removed[:MAX_REMOVED]}
+    if report.missed_seqno is None:  # After a rollback, release 0.8.0 rejects a report with this key.
+        del fields["missed_seqno"]
     if (existing := report.existing) is not None:
         fields["existing"] |= {"content": _to_fields(existing.content), "created_at": existing.created_at.isoformat()}
     return fields
@@ -97,20 +99,4 @@ def _to_fields(report: BackupReport) -> dict[str, Any]:
 
 def parse_report(text: str) -> BackupReport | None:
     """Parse a report that `dump_report` wrote. Return None for any other text."""
-    try:
-        return _from_fields(load_report(text))
-    except UNREADABLE:
-        return None
-
-
-def _from_fields(found: Any) -> BackupReport:
-    parsed: dict[str, Any] = {
-        "tx_id": TxID.parse(found["tx_id"]) if found.get("tx_id") else None,
-        "failure": Failure(found["failure"]) if found.get("failure") else None,
-        "removed": tuple(found["removed"]),
-    }
-    if (existing := found.get("existing")) is not None:
-        content, created_at = _from_fields(existing["content"]), datetime.fromisoformat(existing["created_at"])
-        fields: dict[str, Any] = {**existing, "content": content, "created_at": created_at.astimezone(UTC)}
-        parsed["existing"] = ExistingBackup(**fields)
-    return BackupReport(**{**found, **parsed})
+    return read_report(BackupReport, text, required=["removed"], extra="forbid")

@@ -2,22 +2,33 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Collection
+from typing import Any, Literal, TypeVar
 
+from ccf_operator.contract.typed_json import adapter
 from ccf_operator.inputs.limits import POD_REPORT, load_json
 from ccf_operator.model.text import quoted
 
-UNREADABLE = (ValueError, KeyError, TypeError, AttributeError, OverflowError)
-"""The exceptions that parsing a malformed report can raise."""
+T = TypeVar("T")
 
 _WORDING_KEYS = frozenset({"damage", "error", "problem", "problems"})
 """The keys whose text can quote a storage service, a peer or a file name."""
 
 
-def load_report(text: str) -> Any:
-    """Parse a report. Raises ValueError if it is not JSON or exceeds a limit."""
-    POD_REPORT.check(len(text), "the report")
-    return _with_quoted_wording(load_json(text, "the report"))
+def read_report(
+    kind: type[T], text: str, *, required: Collection[str] = (), extra: Literal["ignore", "forbid"] | None = None
+) -> T | None:
+    """Parse a report. Return None if it is not JSON, exceeds a limit, or is not a valid `kind`.
+
+    The report must have the `required` keys, although their fields have defaults. `extra` applies to unknown keys.
+    """
+    try:
+        POD_REPORT.check(len(text), "the report")
+        found = _with_quoted_wording(load_json(text, "the report"))
+        report = adapter(kind).validate_python(found, extra=extra)
+    except ValueError:
+        return None
+    return report if all(key in found for key in required) else None
 
 
 def _with_quoted_wording(value: Any, key: str = "") -> Any:

@@ -8,9 +8,10 @@ from __future__ import annotations
 import json
 from dataclasses import asdict, dataclass, field
 from itertools import accumulate
-from typing import Any
+from typing import Annotated, Any
 
-from ccf_operator.contract.pod_report import UNREADABLE, load_report
+from ccf_operator.contract.pod_report import read_report
+from ccf_operator.contract.typed_json import ReadAs
 from ccf_operator.contract.volume_annotation import VolumeAnnotation, read_annotation, write_annotation
 
 _MAX_PROBLEMS = 4
@@ -42,7 +43,7 @@ class ScanReport:
     backup damaged or missing.
     """
 
-    annotation: VolumeAnnotation | None = None
+    annotation: Annotated[VolumeAnnotation | None, ReadAs(object, lambda it: read_annotation(json.dumps(it)))] = None
     manifests: ManifestSummary = field(default_factory=ManifestSummary)
     problems: tuple[str, ...] = ()
     unrestorable: bool = False
@@ -69,15 +70,4 @@ def _shortened(text: str, length: int) -> str:
 
 def parse_report(text: str) -> ScanReport | None:
     """Parse a report that `dump_report` wrote. Return None for any other text."""
-    try:
-        found = load_report(text)
-        summary = found.get("manifests") or {}
-        manifests = {key: tuple(summary.get(key) or ()) for key in ("networks", "volumes", "generations")}
-        return ScanReport(
-            annotation=read_annotation(json.dumps(found["annotation"])),
-            manifests=ManifestSummary(**manifests),
-            problems=tuple(found["problems"]),
-            unrestorable=bool(found.get("unrestorable")),
-        )
-    except UNREADABLE:
-        return None
+    return read_report(ScanReport, text, required=["annotation", "problems"])

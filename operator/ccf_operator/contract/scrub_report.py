@@ -8,8 +8,8 @@ from __future__ import annotations
 import json
 from dataclasses import asdict, dataclass
 
-from ccf_operator.contract.pod_report import UNREADABLE, load_report
-from ccf_operator.model.txid import TxID
+from ccf_operator.contract.pod_report import read_report
+from ccf_operator.contract.typed_json import TxIDText
 
 _DAMAGE_LIMIT = 400
 
@@ -34,7 +34,7 @@ class ScrubReport:
     """
 
     whole: bool
-    up_to: TxID | None
+    up_to: TxIDText | None
     damage: str | None
     snapshots: int
     newest_snapshot: int | None
@@ -59,11 +59,4 @@ def dump_report(report: ScrubReport) -> str:
 
 def parse_report(text: str) -> ScrubReport | None:
     """Parse a report that `dump_report` wrote. Return None for any other text."""
-    try:
-        found = load_report(text)
-        up_to = TxID.parse(found["up_to"]) if found["up_to"] is not None else None
-        listed = ("removed", "proven_snapshots", "unproven_snapshots", "generations_with_snapshots")
-        lists = {key: tuple(found.get(key, ())) for key in listed}
-        return ScrubReport(**{**found, "up_to": up_to, **lists})
-    except UNREADABLE:
-        return None
+    return read_report(ScrubReport, text, extra="forbid")

@@ -7,19 +7,33 @@ from __future__ import annotations
 
 import json
 import re
-from dataclasses import dataclass
-from typing import Any, TypeVar
+from dataclasses import dataclass, field
+from typing import Annotated, Any
 
+from ccf_operator.contract.typed_json import CAMEL_CASE, ReadAs, TxIDText, adapter
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.model.node_command import Command
 from ccf_operator.model.stored_formats import STAGE_PLAN, VOLUME_LAYOUT, NewerFormat
-from ccf_operator.model.txid import TxID
-
-T = TypeVar("T")
 
 
 class BadPlan(ValueError):
     """The plan is invalid. The message explains why."""
+
+
+def _non_negative(number: int) -> int:
+    if number < 0:
+        raise ValueError(f"{number} is negative")
+    return number
+
+
+def _host_and_port(address: str) -> str:
+    if not re.fullmatch(r"[\w.:\[\]-]+:\d{1,5}", address):
+        raise ValueError(f"{address!r} is not a host:port address")
+    return address
+
+
+_Number = Annotated[int, ReadAs(int, _non_negative)]
+_Address = Annotated[str, ReadAs(str, _host_and_port)]
 
 
 @dataclass(frozen=True)
@@ -32,7 +46,7 @@ class Former:
     node: str
     node_id: str
     address: str
-    port: int
+    port: _Number
 
     def to_json(self) -> dict[str, Any]:
         """Return the node as it appears in the plan."""
@@ -54,23 +68,23 @@ class HistoryPlan:
     the joined service. `token` authenticates the joining node and the pod that sends it the missing ledger files.
     """
 
-    least_snapshot: int | None
-    recent_snapshot: int = 0
+    least_snapshot: _Number | None = None
+    recent_snapshot: _Number = 0
     """A joining node uses a snapshot before this seqno only if no later snapshot is available."""
-    lineage: tuple[int, ...] = ()
+    lineage: tuple[_Number, ...] = ()
     service: str | None = None
-    until: TxID | None = None
+    until: TxIDText | None = None
     required: bool = False
     joins: str | None = None
     token: str = ""
     backfill: bool = False
     """Whether a joining node can start from a snapshot alone, because the earlier ledger is copied while it runs."""
-    snapshot_sources: tuple[str, ...] = ()
+    snapshot_sources: tuple[_Address, ...] = ()
     """The `host:port` addresses from which a joining node can fetch a snapshot, starting with its join target.
 
     A backfilled node has them only if `StagePlan.least_ledger_bytes` covers nearly the entire ledger.
     """
-    chunk_sources: tuple[str, ...] = ()
+    chunk_sources: tuple[_Address, ...] = ()
     """The nodes from which a backfill can fetch ledger files, in the order in which to try them."""
     compare_ms: int | None = None
     """Milliseconds that a candidate spends checking whether previously verified ledger files have changed.
@@ -108,18 +122,20 @@ class StagePlan:
     nodes that may still be writing. `configuration` holds the CCF node IDs that were known to take part in consensus.
     """
 
+    __pydantic_config__ = CAMEL_CASE
+
     network: NetworkRef
     volume: str
     node: str
-    generation: int
+    generation: _Number
     command: Command
-    lineage: tuple[int, ...] = ()
+    lineage: tuple[_Number, ...] = ()
     attempt: int | None = None
     planned_at: str | None = None
     """An ISO 8601 time that distinguishes two plans for the same node. Previous operator releases did not set it."""
-    possibly_opened: tuple[int, ...] = ()
+    possibly_opened: tuple[_Number, ...] = field(default=(), metadata={"alias": "doubtful"})
     service_certificate: str | None = None
-    recovery_count: int = 0
+    recovery_count: _Number = 0
     configuration: tuple[str, ...] = ()
     former: tuple[Former, ...] = ()
     history: HistoryPlan | None = None
@@ -172,107 +188,34 @@ def dump_plan(plan: StagePlan) -> str:
 
 def parse_plan(text: str) -> StagePlan:
     """Parse and validate a plan. Raises BadPlan if it is invalid."""
+    from pydantic import ValidationError  # imported late, for the reason in `typed_json`
+
     try:
-        plan = json.loads(text)
-    except (ValueError, RecursionError) as error:
-        raise BadPlan(f"The plan is not valid JSON: {error}") from error
-    if not isinstance(plan, dict):
-        raise BadPlan("The plan is not a JSON object.")
-    try:
-        STAGE_PLAN.check(plan.get("version"), "the plan")
+        STAGE_PLAN.check_json(text, "the plan")
+        plan = adapter(StagePlan).validate_json(text, strict=True)
     except NewerFormat as newer:
         raise BadPlan(str(newer)) from newer
-    if plan.get("version") != STAGE_PLAN.version:
-        raise BadPlan(f"The field 'version' must be {STAGE_PLAN.version}, but it is {plan.get('version')!r}.")
-    command_name = _required(plan, "command", str)
-    if command_name not in list(Command):
-        raise BadPlan(f"The command {command_name!r} is unknown. It must be one of {', '.join(Command)}.")
-    command = Command(command_name)
-    generation = _number(plan.get("generation"), "generation")
-    lineage = tuple(_number(it, "lineage") for it in _required(plan, "lineage", list))
-    if command is Command.RECOVER and not lineage:
+    except ValidationError as error:
+        first = error.errors()[0]  # The text of the whole error quotes the plan, which can have a token.
+        where = f"The field {'.'.join(map(str, first['loc']))!r}" if first["loc"] else "The plan"
+        raise BadPlan(f"{where} is invalid: {first['msg']}.") from None
+    if (version := json.loads(text).get("version")) != STAGE_PLAN.version:
+        raise BadPlan(f"The field 'version' must be {STAGE_PLAN.version}, but it is {version!r}.")
+    _check_generations(plan)
+    return plan
+
+
+def _check_generations(plan: StagePlan) -> None:
+    if plan.recovers and not plan.lineage:
         raise BadPlan("The command Recover requires a lineage.")
-    if command is not Command.RECOVER and lineage:
-        raise BadPlan(f"The command {command} does not allow a lineage.")
-    if list(lineage) != sorted({*lineage}) or any(old >= generation for old in lineage):
-        raise BadPlan(f"The lineage {list(lineage)} must be ascending and below generation {generation}.")
-    possibly_opened = tuple(_number(it, "doubtful") for it in plan.get("doubtful") or ())
-    if any(it >= generation or it in lineage for it in possibly_opened):
+    if not plan.recovers and plan.lineage:
+        raise BadPlan(f"The command {plan.command} does not allow a lineage.")
+    lineages = {"lineage": plan.lineage, "history.lineage": plan.history.lineage if plan.history else ()}
+    for name, lineage in lineages.items():
+        if list(lineage) != sorted({*lineage}) or any(old >= plan.generation for old in lineage):
+            raise BadPlan(f"The {name} {list(lineage)} must be ascending and below generation {plan.generation}.")
+    if any(it >= plan.generation or it in plan.lineage for it in plan.possibly_opened):
         raise BadPlan(
-            f"The doubtful generations {list(possibly_opened)} must be below generation {generation} "
+            f"The doubtful generations {list(plan.possibly_opened)} must be below generation {plan.generation} "
             "and must not be in the lineage."
         )
-    network = _required(plan, "network", dict)
-    return StagePlan(
-        network=NetworkRef(**{key: _required(network, key, str) for key in ("uid", "name", "namespace")}),
-        volume=_required(plan, "volume", str),
-        node=_required(plan, "node", str),
-        generation=generation,
-        command=command,
-        lineage=lineage,
-        attempt=plan.get("attempt"),
-        planned_at=plan.get("plannedAt"),
-        possibly_opened=possibly_opened,
-        service_certificate=plan.get("serviceCertificate"),
-        recovery_count=_number(plan.get("recoveryCount") or 0, "recoveryCount"),
-        configuration=tuple(plan.get("configuration") or ()),
-        former=tuple(_former(it) for it in plan.get("former") or ()),
-        history=_history(_required(plan, "history", dict), generation) if "history" in plan else None,
-        least_ledger_bytes=_required(plan, "leastLedgerBytes", int) if "leastLedgerBytes" in plan else None,
-        synchronous=_required(plan, "synchronous", bool) if "synchronous" in plan else False,
-    )
-
-
-def _history(found: dict[str, Any], generation: int) -> HistoryPlan:
-    lineage = tuple(_number(it, "history.lineage") for it in found.get("lineage") or ())
-    if list(lineage) != sorted({*lineage}) or any(old >= generation for old in lineage):
-        raise BadPlan(f"The history.lineage {list(lineage)} must be ascending and below generation {generation}.")
-    least, until = found.get("leastSnapshot"), found.get("until")
-    try:
-        return HistoryPlan(
-            least_snapshot=None if least is None else _number(least, "history.leastSnapshot"),
-            recent_snapshot=_number(found.get("recentSnapshot") or 0, "history.recentSnapshot"),
-            lineage=lineage,
-            service=found.get("service"),
-            until=None if until is None else TxID.parse(until),
-            required=bool(found.get("required")),
-            joins=found.get("joins"),
-            token=str(found.get("token") or ""),
-            backfill=bool(found.get("backfill")),
-            snapshot_sources=_addresses(found, "snapshotSources"),
-            chunk_sources=_addresses(found, "chunkSources"),
-            compare_ms=_required(found, "compareMs", int) if "compareMs" in found else None,
-        )
-    except (ValueError, TypeError) as error:
-        raise BadPlan(f"The field 'history' is invalid: {error}") from error
-
-
-def _addresses(found: dict[str, Any], key: str) -> tuple[str, ...]:
-    addresses = tuple(_required(found, key, list)) if key in found else ()
-    if not all(isinstance(one, str) and re.fullmatch(r"[\w.:\[\]-]+:\d{1,5}", one) for one in addresses):
-        raise BadPlan(f"The field {key!r} must list host:port addresses, but it is {found[key]!r}.")
-    return addresses
-
-
-def _former(found: object) -> Former:
-    if not isinstance(found, dict):
-        raise BadPlan(f"The field 'former' must list nodes, but it contains {found!r}.")
-    return Former(
-        node=_required(found, "node", str),
-        node_id=_required(found, "nodeId", str),
-        address=_required(found, "address", str),
-        port=_number(found.get("port"), "port"),
-    )
-
-
-def _required(plan: dict[str, Any], key: str, kind: type[T]) -> T:
-    value = plan.get(key)
-    if not isinstance(value, kind):
-        raise BadPlan(f"The field {key!r} must have type {kind.__name__}, but it is {value!r}.")
-    return value
-
-
-def _number(value: object, key: str) -> int:
-    if not isinstance(value, int) or isinstance(value, bool) or value < 0:
-        raise BadPlan(f"The field {key!r} requires a non-negative integer, but it has {value!r}.")
-    return value

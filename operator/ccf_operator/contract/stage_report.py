@@ -7,13 +7,13 @@ kubelet keeps only the end of a message that is too long, and that part would no
 from __future__ import annotations
 
 import json
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import IntEnum, StrEnum
 from functools import lru_cache
-from typing import Any
+from typing import Annotated, Any
 
-from ccf_operator.contract.pod_report import UNREADABLE, load_report
-from ccf_operator.model.txid import TxID
+from ccf_operator.contract.pod_report import read_report
+from ccf_operator.contract.typed_json import CAMEL_CASE, ReadAs, TxIDText
 
 VERSION = 1
 LIMIT = 3 * 1024
@@ -34,6 +34,10 @@ class Outcome(StrEnum):
     DISK_ERROR = "DiskError"
     NO_SNAPSHOT = "NoSnapshot"
     NEWER_FORMAT = "NewerFormat"
+
+
+def _known_outcome(name: str) -> Outcome:
+    return Outcome(name) if name in list(Outcome) else Outcome.FAILED
 
 
 class ExitCode(IntEnum):
@@ -73,18 +77,18 @@ class SurveyReport:
     service without them.
     """
 
-    last_signed: TxID | None
-    last_entry: TxID | None
-    committed_end: int
-    sound: bool
-    problems: tuple[str, ...]
-    configurations: tuple[tuple[str, ...], ...]
-    configuration_seqnos: tuple[int, ...]
-    recovery_count: int | None
-    service_key: str | None
-    opened: bool
-    later_services: tuple[str, ...] = ()
-    possible_later_services: tuple[str, ...] = ()
+    last_signed: TxIDText | None = None
+    last_entry: TxIDText | None = None
+    committed_end: int = 0
+    sound: bool = False
+    problems: tuple[str, ...] = ()
+    configurations: tuple[tuple[str, ...], ...] = ()
+    configuration_seqnos: tuple[int, ...] = ()
+    recovery_count: int | None = None
+    service_key: str | None = None
+    opened: bool = False
+    later_services: tuple[str, ...] = field(default=(), metadata={"alias": "openedLater"})
+    possible_later_services: tuple[str, ...] = field(default=(), metadata={"alias": "doubts"})
     uncompared_bytes: int = 0
     deferrable: bool = False
 
@@ -137,8 +141,8 @@ class DiskSpaceReport:
     `free_bytes` is None if the file system does not report it.
     """
 
-    free_bytes: int | None
-    ledger_bytes: int
+    free_bytes: int | None = None
+    ledger_bytes: int = 0
 
 
 @dataclass(frozen=True)
@@ -157,12 +161,14 @@ class Report:
     `reservations` lists the generations that other nodes have reserved, newest first.
     """
 
-    outcome: Outcome
+    __pydantic_config__ = CAMEL_CASE
+
+    outcome: Annotated[Outcome, ReadAs(str, _known_outcome)] = Outcome.FAILED
     generation: int | None = None
     survey: SurveyReport | None = None
     error: str | None = None
     copied: tuple[str, ...] = ()
-    reservations: tuple[Reservation, ...] = ()
+    reservations: tuple[Reservation, ...] = field(default=(), metadata={"alias": "claims"})
     alive: tuple[str, ...] = ()
     """The nodes that are still writing to the volume, as far as their names are known.
 
@@ -218,65 +224,7 @@ def parse_report(text: str) -> Report | None:
 
     Missing keys get empty values, and unknown keys are ignored. An unknown outcome is read as Failed.
     """
-    try:
-        found = load_report(text)
-        outcome, survey, room = found.get("outcome"), found.get("survey"), found.get("room")
-        sync = found.get("sync")
-        return Report(
-            outcome=Outcome(outcome) if outcome in list(Outcome) else Outcome.FAILED,
-            generation=_number(found.get("generation")),
-            survey=_parse_survey(survey) if survey is not None else None,
-            error=str(found["error"]) if found.get("error") is not None else None,
-            copied=_texts(found.get("copied")),
-            reservations=tuple(map(_parse_reservation, found.get("claims") or ())),
-            alive=_texts(found.get("alive")),
-            snapshot=_number(found.get("snapshot")),
-            missing_bytes=_number(found.get("missingBytes")),
-            layout_version=_number(found.get("layoutVersion")),
-            room=DiskSpaceReport(_number(room.get("freeBytes")), int(room.get("ledgerBytes") or 0)) if room else None,
-            sync=SyncCheck(_number(sync.get("latencyMs")), str(sync.get("problem") or "") or None) if sync else None,
-            synced=_number(found.get("synced")),
-        )
-    except UNREADABLE:
-        return None
-
-
-def _parse_survey(found: dict[str, Any]) -> SurveyReport:
-    last_signed, last_entry = found.get("lastSigned"), found.get("lastEntry")
-    return SurveyReport(
-        last_signed=TxID.parse(last_signed) if last_signed else None,
-        last_entry=TxID.parse(last_entry) if last_entry else None,
-        committed_end=int(found.get("committedEnd") or 0),
-        sound=bool(found.get("sound", False)),
-        problems=_texts(found.get("problems")),
-        configurations=tuple(_texts(nodes) for nodes in found.get("configurations") or ()),
-        configuration_seqnos=tuple(int(seqno) for seqno in found.get("configurationSeqnos") or ()),
-        recovery_count=_number(found.get("recoveryCount")),
-        service_key=found.get("serviceKey") or None,
-        opened=bool(found.get("opened", False)),
-        later_services=_texts(found.get("openedLater")),
-        possible_later_services=_texts(found.get("doubts")),
-        uncompared_bytes=int(found.get("uncomparedBytes") or 0),
-        deferrable=bool(found.get("deferrable")),
-    )
-
-
-def _parse_reservation(found: dict[str, Any]) -> Reservation:
-    node, command, count = found.get("node"), found.get("command"), found.get("recoveryCount")
-    return Reservation(
-        generation=int(found["generation"]),
-        node=str(node) if node is not None else None,
-        command=str(command) if command is not None else None,
-        recovery_count=count if isinstance(count, int) else None,
-    )
-
-
-def _number(found: Any) -> int | None:
-    return int(found) if found is not None else None
-
-
-def _texts(found: Any) -> tuple[str, ...]:
-    return tuple(str(one) for one in found or ())
+    return read_report(Report, text)
 
 
 def termination_message(report: Report) -> str:

@@ -16,8 +16,8 @@ from ccf_operator.cli.app import run
 from ccf_operator.cli.cluster.kubectl import Kubectl, KubectlFailed
 from ccf_operator.cli.errors import Exit
 from ccf_operator.cli.locations import location_pod
-from ccf_operator.contract.backup_listing import Listing, Problem, SkippedObject, log_line, parse_location
-from ccf_operator.contract.backup_order import Location
+from ccf_operator.contract.backup_listing import Listing, Problem, SkippedObject, log_line
+from ccf_operator.contract.backup_order import Location, parse_order
 from ccf_operator.contract.backup_report import Failure
 from unit.backup.manifests import backup
 
@@ -137,7 +137,7 @@ def test_the_pod_cannot_change_a_pvc(cluster) -> None:
     assert run([*PVC, "--run-as-user", "2000"]) == Exit.DONE
     [spec] = [one["spec"] for one in cluster.created]
     [container], [volume] = spec["containers"], spec["volumes"]
-    assert (container["image"], parse_location(container["args"][0])) == ("operator:1", Location(prefix="prod"))
+    assert (container["image"], parse_order(Location, container["args"][0])) == ("operator:1", Location(prefix="prod"))
     assert volume["persistentVolumeClaim"] == {"claimName": "kept", "readOnly": True}
     assert [one["readOnly"] for one in container["volumeMounts"]] == [True]
     assert (spec["securityContext"]["runAsUser"], spec["securityContext"].get("fsGroup")) == (2000, None)

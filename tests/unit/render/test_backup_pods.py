@@ -14,9 +14,10 @@ from ccf_operator.contract.backup_order import (
     AUTHORITIES,
     PROXY_PASSWORD,
     PROXY_USERNAME,
+    CopyOrder,
     Location,
     Provider,
-    copy_order,
+    parse_order,
 )
 from ccf_operator.render.backup_pods import BackupOrder, copier_pod, restorer_pod, verifier_pod
 from ccf_operator.render.helper_pod_builder import fitted
@@ -67,7 +68,7 @@ def test_credentials_reach_the_copier_only_as_mounted_files() -> None:
     [container] = made["spec"]["containers"]
     assert [list(one["valueFrom"]) for one in container["env"]] == [["fieldRef"]] * 2
     assert "envFrom" not in container
-    order = copy_order(container["args"][container["args"].index("--order") + 1])
+    order = parse_order(CopyOrder, container["args"][container["args"].index("--order") + 1])
     assert (order.location.bucket, order.generation, order.backup) == ("backups", 3, "first")
     assert json.dumps(made).count("s3-keys") == 1
     mounts = {one["name"]: one.get("readOnly", False) for one in container["volumeMounts"]}
@@ -91,13 +92,13 @@ def test_the_order_has_the_addressing_style(style, virtual_hosted) -> None:
     pod = copier({"s3": {"bucket": "backups", "serviceAccountName": "backup", "addressingStyle": style}})
     container = pod["spec"]["containers"][0]
     words = [*container.get("command", ()), *container.get("args", ())]
-    assert copy_order(words[words.index("--order") + 1]).location.virtual_hosted is virtual_hosted
+    assert parse_order(CopyOrder, words[words.index("--order") + 1]).location.virtual_hosted is virtual_hosted
 
 
 def test_the_order_describes_azure_and_gcs_locations() -> None:
     def ordered(**destination: Any) -> Location:
         arguments = copier({**destination, "prefix": "prod"})["spec"]["containers"][0]["args"]
-        return copy_order(arguments[arguments.index("--order") + 1]).location
+        return parse_order(CopyOrder, arguments[arguments.index("--order") + 1]).location
 
     azure = ordered(azure={"container": "backups", "storageAccount": "bank", "serviceAccountName": "copier"})
     assert azure == Location("prod", "backups", provider=Provider.AZURE, storage_account="bank", workload_identity=True)

@@ -1,4 +1,4 @@
-"""Imports delay a joiner's start, so `stage` loads the ledger reader only when it needs it."""
+"""Imports delay a joiner's start, so `stage` loads the ledger reader and pydantic only when it needs them."""
 
 from __future__ import annotations
 

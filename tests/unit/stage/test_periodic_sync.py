@@ -129,4 +129,4 @@ def test_the_program_syncs_once_more_after_sigterm(tmp_path, synced, monkeypatch
 def test_the_program_imports_no_ledger_reader():
     program = "import sys, ccf_operator.stage.periodic_sync; print(*sys.modules)"
     imported = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True).stdout
-    assert not {"ccf_operator.ccf", "ccf_operator.contract", "hashlib"} & set(imported.split())
+    assert not {"ccf_operator.ccf", "ccf_operator.contract", "hashlib", "pydantic"} & set(imported.split())

@@ -7,7 +7,6 @@ branch that was never committed (CCF facts §8.3). `data_loss/` assesses what ma
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable
 
 from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, CandidateStage, Survey
@@ -15,9 +14,6 @@ from ccf_operator.model.txid import TxID
 
 _WAS_READ = frozenset({CandidateStage.STAGED, CandidateStage.READING})
 """The stages in which `candidate.survey`, the summary of the ledger, comes from the candidate's current node."""
-
-_LEDGER_IN_FORK = re.compile(r"\S+ \(\d+\.\d+\)")
-"""How every operator release names a ledger in `attempt.forks`: `<volume> (<TxID>)`."""
 
 
 def recovered_candidates(candidates: Iterable[Candidate]) -> list[Candidate]:
@@ -92,8 +88,3 @@ def find_forks(attempt: Attempt) -> list[str]:
         for other in others
         if ledger_end(other).view < end.view and ledger_end(other).seqno > end.seqno
     ]
-
-
-def are_same_forks(first: list[str], second: list[str]) -> bool:
-    """Return whether two results of `find_forks` name the same ledgers, whichever operator release worded them."""
-    return _LEDGER_IN_FORK.findall(" ".join(first)) == _LEDGER_IN_FORK.findall(" ".join(second))

@@ -37,7 +37,7 @@ from ccf_operator.domain.recovery.data_loss.sentences import describe_assessment
 from ccf_operator.domain.recovery.deferral import leaves_comparison_to_scrub
 from ccf_operator.domain.recovery.fencing import revocably_fenced
 from ccf_operator.domain.recovery.next_attempt import survivors_to_keep
-from ccf_operator.domain.recovery.ranking import are_same_forks, find_forks
+from ccf_operator.domain.recovery.ranking import find_forks
 from ccf_operator.domain.recovery.recovered_network import (
     admitting_primary,
     commit_at_dead_end,
@@ -167,7 +167,7 @@ def choose_winner(draft: Draft, loss: QuorumLoss) -> None:
     attempt.possible_loss = describe_assessment(assessment)
     forks_before, forks = attempt.forks, find_forks(attempt)
     attempt.forks = forks
-    if not are_same_forks(forks, forks_before):
+    if forks != forks_before:
         draft.add(
             *(
                 Event(EventReason.FORK, f"Recovery attempt {attempt.number} found a fork. {fork}", warning=True)

@@ -1,8 +1,6 @@
-"""Approval tokens and fork reports of previous operator releases stay valid when the wording changes."""
+"""Approval tokens of previous operator releases stay valid when the wording changes."""
 
 from dataclasses import replace
-
-import pytest
 
 from ccf_operator.api.attempt_status import Approval, Attempt, Candidate, CandidateResult
 from ccf_operator.domain.recovery.approval import current_approval
@@ -25,7 +23,6 @@ from ccf_operator.domain.recovery.data_loss.findings import (
     TooFewLedgers,
 )
 from ccf_operator.domain.recovery.data_loss.sentences import describe_assessment
-from ccf_operator.domain.recovery.ranking import are_same_forks, find_forks
 from ccf_operator.model.txid import TxID
 
 EARLY, LATE = TxID(2, 10), TxID(2, 20)
@@ -70,13 +67,3 @@ def test_a_stored_token_approves_the_same_loss_and_no_other():
     approved.possible_loss = describe_assessment(EVERY_FINDING)
     assert current_approval("uid", approved, EVERY_FINDING) is not None
     assert current_approval("uid", approved, replace(EVERY_FINDING, findings=EVERY_FINDING.findings[1:])) is None
-
-
-@pytest.mark.parametrize(("stored_end", "same"), [("1.30", True), ("1.29", False)])
-def test_a_fork_in_the_released_wording_is_recognized(stored_end, same):
-    forked = attempt()
-    forked.candidates.append(
-        Candidate.model_construct(volume="bank-1", result=CandidateResult.RECOVERED, tx_id=TxID(1, 30))
-    )
-    stored = [f"bank-1 ({stored_end}) is on another branch than bank-0 (2.10)"]
-    assert are_same_forks(find_forks(forked), stored) is same

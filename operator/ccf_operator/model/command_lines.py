@@ -119,6 +119,10 @@ class NetworkCommands:
         """Return the command that applies a JSON merge patch to the CCFNetwork."""
         return self.kubectl("patch", "ccf", self.network, KEPT_BY_FLUX, "--type", "merge", "-p", merge_patch)
 
+    def is_patch(self, command: str) -> bool:
+        """Return whether a command line starts with a `patch` of this CCFNetwork."""
+        return command.startswith(f"{self.kubectl('patch', 'ccf', self.network)} ")
+
     def propose(self, proposal: object, file: str) -> str:
         """Return the command that writes a proposal to a file and submits it."""
         return f"{_echo(proposal)} > {shlex.quote(file)} && {self.plugin('propose', file)}"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from datetime import datetime
 
 from rich.text import Text
 
@@ -17,13 +18,12 @@ from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.display.formatting import sentence
 from ccf_operator.cli.display.output import Commands
 from ccf_operator.cli.display.status_text import paragraphs
-from ccf_operator.domain.presentation.aftermath import NEW_CERTIFICATE
+from ccf_operator.domain.presentation.aftermath import is_recently_recovered
 from ccf_operator.domain.presentation.leading_cause import is_only_obstructed, lacks_space, leading_cause
-from ccf_operator.domain.presentation.machine_advice import REPLACE_NAME
 from ccf_operator.domain.presentation.message import OTHER_OPTIONS, WITHOUT_PLUGIN
 from ccf_operator.domain.presentation.reasons import Runbook, runbook_of
 from ccf_operator.domain.presentation.takeover_summary import has_no_other_site
-from ccf_operator.model.command_lines import plugin_command, taint_command, taint_unreachable_command
+from ccf_operator.model.command_lines import NetworkCommands, plugin_command, taint_command, taint_unreachable_command
 
 MEMBERS = "the members"
 ON_CALL = "an administrator"
@@ -39,13 +39,16 @@ _FOLLOWING = f"If the active site is down, follow {_FAILOVER_RUNBOOK}."
 """A standby notices a lost site only after minutes, and a site can send heartbeats without serving clients."""
 
 
-def advise(network: Network, *, verbose: bool = True) -> list[Text | Commands]:
-    """Return who must act, and the operator's instructions. Unless `verbose` is set, the last resorts are left out."""
+def advise(network: Network, now: datetime | None = None, *, verbose: bool = True) -> list[Text | Commands]:
+    """Return who must act, and the operator's instructions. Unless `verbose` is set, the last resorts are left out.
+
+    `now` matters only if the status has no instructions.
+    """
     first, has_others, _ = network.status.next_step.partition(f"\n{OTHER_OPTIONS}\n")
     if verbose or not has_others:
-        return _advise(network, network.status.next_step, reviews_first=True)
+        return _advise(network, network.status.next_step, now, reviews_first=True)
     plan = Commands(((plugin_command("recovery", "plan", network.name), ""),))
-    return [*_advise(network, first, reviews_first=False), Text("For other options, run:"), plan]
+    return [*_advise(network, first, now, reviews_first=False), Text("For other options, run:"), plan]
 
 
 def runbook_path(network: Network) -> str | None:
@@ -82,14 +85,14 @@ def _is_restored_cluster(network: Network) -> bool:
     return awaits_decision and (status.copied_from is not None or (gave_way and site.promotion is not None))
 
 
-def _advise(network: Network, next_step: str, *, reviews_first: bool) -> list[Text | Commands]:
+def _advise(network: Network, next_step: str, now: datetime | None, *, reviews_first: bool) -> list[Text | Commands]:
     status, required = network.status, network.status.required_action
     text = re.sub(rf"\n{re.escape(WITHOUT_PLUGIN)}\n.*", "", next_step)
     if required is None:
         automatic = _AUTOMATIC_STEPS.get(status.phase)
         if status.is_standby:
             automatic = _FOLLOWING if status.reason == Reason.FOLLOWING else "If this state lasts, follow the runbook."
-        return _adapted(text or automatic or _nothing_to_do(status), network)
+        return _adapted(text or automatic or _nothing_to_do(status, now), network)
     parts: list[Text | Commands] = [
         Text(f"For {MEMBERS if required.actor is Actor.MEMBERS else ON_CALL}:", style="ask")
     ]
@@ -99,24 +102,24 @@ def _advise(network: Network, next_step: str, *, reviews_first: bool) -> list[Te
     return parts + _adapted(text, network)
 
 
-def _nothing_to_do(status: NetworkStatus) -> str:
+def _nothing_to_do(status: NetworkStatus, now: datetime | None) -> str:
     if status.phase is Phase.RUNNING and status.placement.survives_host_loss is False:
         return "No action is urgent, but the loss of one Kubernetes node can stop the service. See Placement below."
-    return "No other action is required." if NEW_CERTIFICATE in status.message else "No action is required."
+    return "No other action is required." if now and is_recently_recovered(status, now) else "No action is required."
 
 
 def _adapted(text: str, network: Network) -> list[Text | Commands]:
-    if taints := out_of_service_commands(network):
-        text = text.replace(f". {REPLACE_NAME}", ":")
+    taints, has_patch = out_of_service_commands(network), False
     parts = paragraphs(sentence(text))
     for position, part in enumerate(parts):
         if isinstance(part, Commands):
             [(command, note)] = part.commands
+            has_patch |= NetworkCommands(network.name, network.namespace).is_patch(command)
             is_template = taints and command == taint_command()
             # The user's own flags, or their defaults, already select the network's namespace.
             command = re.sub(rf"(kubectl ccf [^|&;]*?) -n {re.escape(network.namespace)}(?!\S)", r"\1", command)
             parts[position] = Commands(taints if is_template else ((command, note),))
-    if " patch ccf " in text and (tool := managing_tool(network.metadata)) is not None:
+    if has_patch and (tool := managing_tool(network.metadata)) is not None:
         parts.append(Text(f"{tool} undoes the patch if your manifest sets that field. In that case, commit it."))
     return parts
 

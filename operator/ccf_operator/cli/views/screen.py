@@ -75,7 +75,7 @@ def _outage_sections(
 ) -> list[RenderableType]:
     status = network.status
     head = Group(_head(network, node_answers, now), *unreported_risks(status))
-    sections = [head, _next_step_section(network, verbose=False), *outage_warnings(status)]
+    sections = [head, _next_step_section(network, now, verbose=False), *outage_warnings(status)]
     if notes := foreign_pod_notes(network, node_answers, [pod for pod in network.foreign_pods if pod.end is None]):
         sections.append(Group(*notes))
     if governance is not None:
@@ -93,7 +93,7 @@ def _current_sections(
     is_following = network.status.is_standby and network.status.reason != Reason.NOT_FOLLOWING
     sections = [
         _head(network, node_answers, now),
-        _next_step_section(network),
+        _next_step_section(network, now),
         *warning_sections(network.status),
         *archive_sections(network, shows_lag=is_following or health is ServiceHealth.UP),
     ]
@@ -197,10 +197,10 @@ def archive_sections(network: Network, *, shows_lag: bool = True, title: str = "
     return [titled(title, *parts)] if parts else []
 
 
-def _next_step_section(network: Network, *, verbose: bool = True) -> RenderableType:
+def _next_step_section(network: Network, now: datetime, *, verbose: bool = True) -> RenderableType:
     runbook = runbook_path(network)
     page = [Text.assemble(("Runbook: ", "dim"), runbook)] if runbook is not None else []
-    return titled("Next", *advise(network, verbose=verbose), *page)
+    return titled("Next", *advise(network, now, verbose=verbose), *page)
 
 
 def _quorum(network: Network, now: datetime) -> RenderableType:

@@ -34,13 +34,12 @@ from ccf_operator.model.command_lines import ReadOnlyCommand
 LIST_CONTAINERS = ReadOnlyCommand("crictl ps --name ccf")
 """The command that lists the running CCF containers on a Kubernetes node."""
 LIST_WITH_STAGING = ReadOnlyCommand("crictl ps --name 'ccf|stage'")
-REPLACE_NAME = "Replace NAME with its name:"
 _KILLED_WITHIN = timedelta(seconds=10)
 """How long after the grace period a kubelet normally reports that a pod has terminated."""
 
 
 def _declare_lost(context: ReadOnlyContext, condition: str) -> Step:
-    return Step(f"{condition}, taint it. {REPLACE_NAME}", offers.taint(context, "NoExecute"))
+    return Step(f"{condition}, taint it:", offers.taint(context, "NoExecute"))
 
 
 def _declare_terminated(context: ReadOnlyContext, condition: str) -> Step:

@@ -36,6 +36,8 @@ class Step:
     text: str
     offer: ReadOnlyCommand | Offer | None = None
     is_last_resort: bool = False
+    confirms_stop: bool = False
+    """Whether the command names nodes as stopped."""
 
     @property
     def command(self) -> str | None:

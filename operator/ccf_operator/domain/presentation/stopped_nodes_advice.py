@@ -15,14 +15,13 @@ from ccf_operator.domain.presentation.message import WITHOUT_PLUGIN, Message, St
 from ccf_operator.domain.presentation.offers import Offer
 from ccf_operator.domain.recovery.nodes_to_confirm import nodes_to_confirm
 from ccf_operator.domain.recovery.tokens import stopped_nodes_token
-from ccf_operator.model.command_lines import STOPPED_NODE_FLAG
 
 
 def add_signs_of_life(context: ReadOnlyContext, message: Message) -> Message:
     """Add the nodes that were seen alive to any message, and the steps for those that the operator waits for."""
     status = context.status
     message = message.with_details(describe_signs_of_life(status))
-    if any(STOPPED_NODE_FLAG in (step.command or "") for step in message.steps):
+    if any(step.confirms_stop for step in message.steps):
         return message
     awaited = nodes_to_confirm(status)
     steps = stop_and_confirm(context, awaited)
@@ -45,6 +44,7 @@ def stop_and_confirm(context: ReadOnlyContext, nodes: Sequence[NodeRecord]) -> l
         f"To continue without {listed('node', names)}, stop each CCF process{where}, or power off its host. Wait a "
         "minute, and then confirm that it has stopped. If recovery is paused afterwards, resume it. To confirm, run:",
         with_plugin,
+        confirms_stop=True,
     )
     # This is a separate step, because `for_decision` would take a `Step.without_plugin` for the required decision.
     return [stop, Step(WITHOUT_PLUGIN, with_kubectl)]

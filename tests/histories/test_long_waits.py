@@ -26,7 +26,7 @@ from histories.hangs.hung_disk_steps import cut_power, periodic, set_recovery, w
 from histories.service.power_events import UNSYNCED
 from model.checks.hang_invariants import commits
 from model.hang_history import HangHistory, Setup, network
-from model.steps.running_service import backups, run_for
+from model.steps.running_service import run_for
 from model.steps.scenarios import kill, reconcile_until
 from model.steps.site_steps import sites
 
@@ -183,34 +183,6 @@ def test_exclusion_is_not_offered_while_the_attempt_waits_for_other_candidates()
     assert f"volume {volume} has shown no progress" in history.status.message
     assert f"{EXCLUDE} bank {volume} " not in history.status.next_step
     assert history.status.required_action is None
-
-
-def test_advice_warns_that_trusted_disks_need_no_approval():
-    history = periodic()
-    set_recovery(history, trust_machine_disks=True)
-    with_hung_disk(history)
-    history.run(150)
-    assert "that loss needs no approval" in history.status.next_step
-    follow_manifests(history)
-    assert history.status.attempt.winner is not None
-
-
-def test_advice_warns_that_trusted_disks_can_end_the_wait_for_an_approval():
-    history = periodic()
-    set_recovery(history, trust_machine_disks=True)
-    late = history.cluster.pods[backups(history)[1].pod].machine
-    with_hung_disk(history)
-    history.cluster.power_off(late)
-    history.run(60)
-    history.pass_time(600)
-    history.run(150)
-    advice = history.status.next_step
-    follow_manifests(history)
-    history.cluster.power_on(late)
-    history.run(90)
-    assert history.status.attempt.winner is not None
-    assert history.status.attempt.approval is None
-    assert "can let it continue without your decision" in advice
 
 
 def test_advice_warns_that_the_volume_of_a_later_release_can_hold_a_later_service():

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from copy import deepcopy
 
-import pytest
-
 from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.decision import Action
 from ccf_operator.api.reasons import Reason
@@ -15,7 +13,7 @@ from ccf_operator.cli.display.terminal import plain
 from ccf_operator.cli.views import recovery_plan
 from ccf_operator.cli.views.choices import stakes_of
 from ccf_operator.domain.presentation.consequences import WAIT, of_decision
-from histories.hangs.hung_disk_steps import periodic, set_recovery, with_hung_disk
+from histories.hangs.hung_disk_steps import set_recovery
 from histories.service.lossy_recoveries import after_power_cut, approve, open_unobserved
 from histories.service.unattended_recovery import (
     ALL_VERIFIED,
@@ -89,18 +87,8 @@ def standing_approval_awaits_archive() -> History:
     return site
 
 
-def slow_disk_beside_trusted_ones() -> History:
-    history = periodic(spare_hosts=0)
-    set_recovery(history, trust_machine_disks=True)
-    with_hung_disk(history)
-    history.run(150)
-    assert "recovery exclude" in history.status.next_step
-    return history
-
-
-@pytest.mark.parametrize("reach", [standing_approval_awaits_archive, slow_disk_beside_trusted_ones])
-def test_wait_that_ends_in_an_unasked_loss_names_the_setting_that_prevents_it(reach):
-    history = reach()
+def test_wait_that_ends_in_an_unasked_loss_names_the_setting_that_prevents_it():
+    history = standing_approval_awaits_archive()
     advice, manual = history.status.next_step, deepcopy(history)
     for _ in range(60):
         if not has_winner(history):

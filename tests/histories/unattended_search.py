@@ -36,7 +36,6 @@ _PAUSE = 25
 _RECOVERY_SETTINGS = {
     "mode": ("Automatic", "Automatic", "Manual", "Disabled"),
     "standingApproval": (None, {"allVolumesVerified": True}, {"outOfService": {"rpo": "1h"}}),
-    "trustMachineDisks": (False, False, True),
 }
 _RECOVERY_FAULTS = (
     "stuck",
@@ -85,12 +84,12 @@ def _try_offered_steps(history: History, counts: Counter[str]) -> None:
 
 
 @cache
-def _service(nodes: int, trusted: bool) -> History:
-    return opened(nodes, trusted=trusted)
+def _service(nodes: int) -> History:
+    return opened(nodes)
 
 
 def _with_service_faults(random: Random, counts: Counter[str]) -> None:
-    history = deepcopy(_service(random.choice((1, 3, 3)), random.random() < 0.5))
+    history = deepcopy(_service(random.choice((1, 3, 3))))
     history.ccf.always_reports_state = random.random() < 0.5
     history.ccf.replays_slowly = random.random() < 0.2
     apply_events(history, _draw(random, HARMLESS, random.randrange(3)))

@@ -46,6 +46,7 @@ def test_omitted_fields_get_the_defaults_of_the_models(create_network: Create) -
     given = minimal()["spec"]
     answered = create_network(minimal())["spec"]
     assert answered["nodes"] == 3
+    assert "trustMachineDisks" not in answered["recovery"]
     assert answered["recovery"]["mode"] == "Automatic"
     assert answered["pods"]["resources"] == {"requests": {"cpu": "100m", "memory": "256Mi"}}
     assert CCFNetworkSpec.model_validate(answered) == CCFNetworkSpec.model_validate(given)
@@ -65,6 +66,17 @@ def test_partially_set_section_gets_defaults_for_its_other_fields(create_network
         "scrubInterval": "24h",
         "size": "10Gi",
     }
+
+
+@pytest.mark.parametrize("how", [[], ["--server-side"]], ids=["client-side", "server-side"])
+def test_removed_field_is_accepted_and_has_no_effect(control_plane: ControlPlane, namespace: str, how) -> None:
+    manifest = json.dumps(minimal(recovery={"trustMachineDisks": True}))
+    arguments = "--validate=strict", "--namespace", namespace, "-o", "json", "-f", "-"
+    done = control_plane.kubectl("apply", *how, *arguments, stdin=manifest)
+    assert (done.returncode, done.stderr) == (0, "")
+    stored = json.loads(done.stdout)["spec"]
+    assert stored["recovery"]["trustMachineDisks"] is True, "a GitOps tool would see a pruned field as drift"
+    assert CCFNetworkSpec.model_validate(stored) == CCFNetworkSpec.model_validate(minimal()["spec"])
 
 
 def test_free_form_member_data_and_null_are_accepted(create_network: Create) -> None:

@@ -73,8 +73,6 @@ class CloudKubernetes(ZonedKubernetes):
     """How long a helper pod reads its volume."""
     copy_time = timedelta(0)
     """How long a joiner takes to receive one ledger file."""
-    loses_caches = True
-    """Whether a power cut loses unsynced writes. With `trustMachineDisks`, an administrator states that it does not."""
 
     def __init__(self, ccf, zones, key=labels.ZONE):
         super().__init__(ccf, zones, key)
@@ -112,9 +110,6 @@ class CloudKubernetes(ZonedKubernetes):
         self.removed.add(name)
         # Random events select among the first hosts.
         self.machines = dict(sorted(self.machines.items(), key=lambda item: item[0] in self.removed))
-
-    def power_off(self, name, *, unsynced=0):
-        super().power_off(name, unsynced=unsynced if self.loses_caches else 0)
 
     def power_on(self, name, **options):
         if name in self.removed or self.machines[name].on:
@@ -243,7 +238,7 @@ class CloudKubernetes(ZonedKubernetes):
         for pod in list(self._writers(volume)):
             if pod.machine == attachment.host and attachment.abandoned_at is not None:
                 pod.process.terminate()
-                pod.process.disk.lose_cache(UNSYNCED if self.loses_caches else 0)
+                pod.process.disk.lose_cache(UNSYNCED)
 
     def _is_held(self, volume, attachment):
         """A disk stays while a process writes to it, and on an unreachable host until that has the taint.
@@ -470,28 +465,22 @@ def _has_started(pod):
 
 
 @cache
-def _production_network(zones, model, trusts_disks):
+def _production_network(zones, model):
     history = CloudHistory(3, zones, hostSpread="Required")
-    if not trusts_disks:
-        storage = type(history.spec.storage)(durability="Synchronous")
-        history.spec = history.spec.model_copy(update={"storage": storage, "recovery": type(history.spec.recovery)()})
+    history.spec = history.spec.model_copy(update={"storage": type(history.spec.storage)(durability="Synchronous")})
     history.cluster = model(history.ccf, zones)
     if history.cluster.has_long_ledgers:
         snapshots = history.spec.snapshots.model_copy(update={"tx_count": SNAPSHOT})
         history.spec = history.spec.model_copy(update={"snapshots": snapshots})
-    history.cluster.loses_caches = not trusts_disks
     history.cluster.settings = history.spec.pods
     history.run_to_completion()
     assert history.is_healthy(), history.status.message
     return history
 
 
-def production_network(zones="abca", model=CloudKubernetes, *, trusts_disks=False):
-    """Return an open network of three nodes. `zones` has the zone of each host.
-
-    It has either synchronous writes or `trustMachineDisks`.
-    """
-    return copy.deepcopy(_production_network(zones, model, trusts_disks))
+def production_network(zones="abca", model=CloudKubernetes):
+    """Return an open network of three nodes with synchronous writes. `zones` has the zone of each host."""
+    return copy.deepcopy(_production_network(zones, model))
 
 
 def try_to_drain(history, host, passes):

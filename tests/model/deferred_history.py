@@ -58,7 +58,7 @@ class ScrubbedHistory(History):
 
 @cache
 def _scrubbed() -> History:
-    history = ScrubbedHistory(3, recovery={"trustMachineDisks": True}, storage={"retention": "KeepLineages"})
+    history = ScrubbedHistory(3, storage={"retention": "KeepLineages"})
     history.cluster = ScrubbedKubernetes(history.ccf, 5)
     history.cluster.has_long_ledgers = True
     history.settle()

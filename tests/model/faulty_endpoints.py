@@ -184,7 +184,7 @@ class GovernedFaultyEndpoints(FaultyEndpoints, GovernedHistory):
 
 def created(nodes=3, *, governed=False):
     """Return a network that the operator has not reconciled yet."""
-    return (GovernedFaultyEndpoints if governed else FaultyEndpoints)(nodes, recovery={"trustMachineDisks": True})
+    return (GovernedFaultyEndpoints if governed else FaultyEndpoints)(nodes)
 
 
 @cache

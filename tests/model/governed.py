@@ -171,7 +171,7 @@ class GovernedHistory(History):
 
 @cache
 def _opened(nodes: int, alone: bool) -> GovernedHistory:
-    history = GovernedHistory(nodes, alone=alone, recovery={"trustMachineDisks": True})
+    history = GovernedHistory(nodes, alone=alone)
     history.settle()
     history.open()
     history.settle()

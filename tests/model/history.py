@@ -8,7 +8,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
-from ccf_operator.api.attempt_status import AttemptPhase
+from ccf_operator.api.attempt_status import Attempt, AttemptPhase
 from ccf_operator.api.decision import Action, CCFRecoveryDecisionSpec
 from ccf_operator.api.endpoint_patterns import pattern_problems
 from ccf_operator.api.node_status import PodState, UnresponsiveCause
@@ -39,6 +39,7 @@ from ccf_operator.domain.observation import (
     SpecReferences,
     VolumeSnapshotView,
 )
+from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.domain.refused_secrets import refused_for_ccf
 from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.domain.spec_digests import spec_of_node
@@ -951,20 +952,29 @@ class History:
     def needs_approval(self) -> bool:
         """Return whether the recovery correctly waits for approval although no volume lost data.
 
-        There are two cases. All nodes of a recovering network terminated unobserved, and too few ledgers show whether
+        There are three cases. All nodes of a recovering network terminated unobserved, and too few ledgers show whether
         it opened. Or the members trusted joiners that the operator had not observed when the recovery began.
         That includes the joiners of a service that they opened while its winner was wrongly declared lost.
+        Or hosts rebooted or were declared lost, and the operator cannot know that the best ledger has every commit.
         """
         attempt = self.status.attempt
         if attempt is None:
             return False
         if attempt.reason == Reason.MAY_HAVE_OPENED:
             return True
+        if attempt.reason == Reason.APPROVAL_REQUIRED and self._is_complete_without_proof(attempt):
+            return True
         tried = {candidate.volume for candidate in attempt.candidates}
         others = (self.ccf.processes.get(record.name) for record in self.status.nodes if record.volume not in tried)
         unheard = any(process is not None and process.log for process in others)
         opened_unobserved = bool(self.invariants.superseded_on_declaration)
         return (unheard or opened_unobserved) and attempt.reason == Reason.APPROVAL_REQUIRED
+
+    def _is_complete_without_proof(self, attempt: Attempt) -> bool:
+        old_nodes = (record for record in self.status.nodes if record.attempt != attempt.number)
+        is_doubted = any(record.ended is not None and not record.ended.has_all_writes for record in old_nodes)
+        log = self.ccf.processes[best_candidate(attempt).node].log
+        return is_doubted and all(log[seqno - 1 : seqno] == [entry] for seqno, entry in self.committed.items())
 
     # Invariants
 

@@ -173,7 +173,7 @@ class ZonedHistory(GovernedHistory):
     opened_crowded = False
 
     def __init__(self, nodes, zones, key=labels.ZONE, **pods):
-        super().__init__(nodes, recovery={"trustMachineDisks": True}, pods=pods)
+        super().__init__(nodes, pods=pods)
         self.cluster = ZonedKubernetes(self.ccf, zones, key)
         self.cluster.settings = self.spec.pods
 

@@ -474,7 +474,6 @@ spec:
                   startDeadline: 10m
                   candidateDeadline: 10m
                   compareBeforeStart: 3s
-                  trustMachineDisks: false
                   allowUnverifiedVolumes: false
                 properties:
                   mode:
@@ -545,13 +544,6 @@ spec:
                       needs scrubbing, a recent verification and a second copy. If false, every file is checked before the
                       operator chooses a winner. The default is true, unless you change `compareBeforeStart`.
                     type: boolean
-                  trustMachineDisks:
-                    description: 'If true, the operator assumes that everything a CCF node wrote reached its volume, even
-                      if the Kubernetes node crashed. This is unsafe on ordinary disks, including cloud disks, because a power
-                      failure loses writes that were still in memory. Use `spec.storage.durability: Synchronous` or `standingApproval`
-                      instead. It does not apply to nodes that ran with `spec.confidential`.'
-                    type: boolean
-                    default: false
                   standingApproval:
                     description: Cases in which a recovery continues without an administrator, although data loss cannot be
                       ruled out. It does not apply in Manual mode, to restores and adoptions, or if a volume is pinned or
@@ -628,6 +620,10 @@ spec:
                         x-kubernetes-validations:
                         - rule: self.matches(r'^([0-9]+(h|ms|m|s))+$')
                           message: Use a number with the unit h, m, s or ms, such as 30s, 10m or 500ms.
+                  trustMachineDisks:
+                    description: This field has no effect, and you can remove it. To recover from a power cut without an administrator,
+                      set `spec.storage.durability` to `Synchronous`, or use `standingApproval`.
+                    type: boolean
               restore:
                 description: Backup from which to restore a new network. You must approve the loss of all transactions after
                   the backup. If you change this field before you adopt the restored volume, the operator restores again.

@@ -609,6 +609,7 @@ class LossCause(OpenEnum):
     COMMIT_MISSING = "CommitMissing"
     NOT_PROVEN = "NotProven"
     DISKS_TRUSTED = "DisksTrusted"
+    """Only in verdicts that an earlier release stored."""
     ARCHIVE_NOT_READ = "ArchiveNotRead"
     EARLIER_ATTEMPT = "EarlierAttempt"
     NOT_RECORDED = "NotRecorded"
@@ -625,7 +626,7 @@ class DataLoss(StatusModel):
     cause: LossCause | None = Field(
         default=None,
         description="Why a loss is not ruled out. CommitMissing: the ledger lacks a known commit. NotProven: the "
-        "attempt reported a possible loss. DisksTrusted: it may have relied on `trustMachineDisks`. ArchiveNotRead: it "
+        "attempt reported a possible loss. DisksTrusted: it assumed that no disk lost writes. ArchiveNotRead: it "
         "could not read the archive. EarlierAttempt: a failed attempt of the same recovery is the cause. NotRecorded: "
         "the status holds no proof.",
     )
@@ -637,7 +638,7 @@ class DataLoss(StatusModel):
     handed_over: bool | None = Field(
         default=None,
         description="True if the verdict RuledOut rests on a switchover. The previous site found nothing missing, "
-        "but this site cannot see whether that proof relied on `trustMachineDisks`.",
+        "but this site cannot check that proof.",
     )
 
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 from enum import StrEnum
 from typing import Annotated, Any, Literal, Self
 
-from pydantic import Field, PrivateAttr, StringConstraints, model_validator
+from pydantic import ConfigDict, Field, PrivateAttr, StringConstraints, model_validator
 
 from ccf_operator.api.backup_location import RestoreSource
 from ccf_operator.api.base import ApiModel
@@ -254,8 +254,22 @@ class StandingApproval(ApiModel):
     )
 
 
+_TRUST_MACHINE_DISKS = "trustMachineDisks"
+"""A removed field that stored specs and users' manifests still have. The CRD accepts it, and the model drops it."""
+
+
+def _accept_removed_field(schema: dict[str, Any]) -> None:
+    schema["properties"][_TRUST_MACHINE_DISKS] = {
+        "type": "boolean",
+        "description": "This field has no effect, and you can remove it. To recover from a power cut without an "
+        "administrator, set `spec.storage.durability` to `Synchronous`, or use `standingApproval`.",
+    }
+
+
 class Recovery(ApiModel):
     """Settings of disaster recovery, which runs when a majority of the nodes is permanently lost."""
+
+    model_config = ConfigDict(json_schema_extra=_accept_removed_field)
 
     mode: RecoveryMode = Field(
         default=RecoveryMode.AUTOMATIC,
@@ -301,13 +315,6 @@ class Recovery(ApiModel):
         "scrubbing, a recent verification and a second copy. If false, every file is checked before the operator "
         "chooses a winner. The default is true, unless you change `compareBeforeStart`.",
     )
-    trust_machine_disks: bool = Field(
-        default=False,
-        description="If true, the operator assumes that everything a CCF node wrote reached its volume, even if the "
-        "Kubernetes node crashed. This is unsafe on ordinary disks, including cloud disks, because a power failure "
-        "loses writes that were still in memory. Use `spec.storage.durability: Synchronous` or `standingApproval` "
-        "instead. It does not apply to nodes that ran with `spec.confidential`.",
-    )
     standing_approval: StandingApproval | None = Field(
         default=None,
         description="Cases in which a recovery continues without an administrator, although data loss cannot be ruled "
@@ -324,9 +331,12 @@ class Recovery(ApiModel):
         description="If set, the operator takes a VolumeSnapshot of each volume before a recovery uses the volume.",
     )
 
-    def without_trusted_disks(self) -> Recovery:
-        """Return these settings for a proof that must not rely on `trustMachineDisks`."""
-        return self.model_copy(update={"trust_machine_disks": False})
+    @model_validator(mode="before")
+    @classmethod
+    def _drop_removed_field(cls, given: object) -> object:
+        if not isinstance(given, dict):
+            return given
+        return {name: value for name, value in given.items() if name != _TRUST_MACHINE_DISKS}
 
 
 class RestoreArchive(ApiModel):

@@ -192,7 +192,7 @@ def _fail_candidates(history, pick, how):
 
 
 def _outlive_power_cut(history, pick, how):
-    """The backups also lose their page caches, even on trusted disks. The late candidate has every commit."""
+    """The backups also lose their page caches. The late candidate has every commit."""
     backups = [pod for pod in history.processes() if not pod.process.leads]
     for _ in range(UNSYNCED):
         history.write()

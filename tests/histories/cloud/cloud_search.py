@@ -97,12 +97,11 @@ def _with_data_loss(random):
 
 @dataclass(frozen=True)
 class Setup:
-    """The network at the start. One that trusts its disks has no leftover volumes."""
+    """The network at the start."""
 
     leftovers: int = 0
     zones: str = "abc"
     long_ledgers: bool = False
-    trusts_disks: bool = False
     retention: str = "KeepAll"
     approves_deleted_nodes: bool = False
 
@@ -112,7 +111,7 @@ def old_network(setup):
     if setup.leftovers:
         history = with_leftover_volumes(setup.leftovers, setup.zones, model)
     else:
-        history = production_network(setup.zones, model, trusts_disks=setup.trusts_disks)
+        history = production_network(setup.zones, model)
     changes = {"storage": history.spec.storage.model_copy(update={"retention": Retention(setup.retention)})}
     history.spec = history.spec.model_copy(update=changes)
     if setup.approves_deleted_nodes:
@@ -406,7 +405,6 @@ def script_of(check, seed, *, with_extra_faults=True):
         zones=random.choice(("abc", "abca")),
         # The snapshot interval of long ledgers is below the API's minimum, so their settings cannot be restored.
         long_ledgers=random.random() < 0.6 and check not in (outlives_unschedulable_spec, recovers_with_a_stopped_spec),
-        trusts_disks=not leftovers and random.random() < 0.7,
         retention=random.choice(list(Retention)).value,
     )
     events = KINDS[check](random)
@@ -419,7 +417,7 @@ def script_of(check, seed, *, with_extra_faults=True):
         position = random.randint(1, len(events))
         events[position:position] = _random_events(random, 1, ["failing candidates"])
     if check is survives_deleted_nodes:
-        setup = replace(setup, trusts_disks=False, approves_deleted_nodes=True)
+        setup = replace(setup, approves_deleted_nodes=True)
     return Script(setup, events)
 
 

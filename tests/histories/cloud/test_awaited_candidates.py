@@ -52,7 +52,7 @@ def test_zone_failure_adds_only_seconds(zones):
 
 @pytest.mark.parametrize("is_power_cut", [False, True])
 def test_vote_waits_for_a_host_only_if_it_may_be_booting(is_power_cut):
-    history = opened(trusted=True)
+    history = opened()
     for host in history.cluster.machines:
         if is_power_cut or host not in ("m0", "m1"):
             history.cluster.power_off(host)

@@ -34,8 +34,7 @@ def network(standing=ASSERTED):
 
 def network_with(nodes=3, **storage):
     history = CloudHistory(nodes, "abcabc", hostSpread="Required")
-    changes = {"storage": type(history.spec.storage)(**storage), "recovery": type(history.spec.recovery)()}
-    history.spec = history.spec.model_copy(update=changes)
+    history.spec = history.spec.model_copy(update={"storage": type(history.spec.storage)(**storage)})
     history.cluster = CloudKubernetes(history.ccf, "abcabc")
     history.cluster.settings = history.spec.pods
     approve_in_advance(history, ASSERTED)

@@ -155,37 +155,37 @@ def forget_kept_generations(history):
 
 
 def open_without_reading_a_volume(history):
-    """Cut the power, and open a service that relies on two trusted disks. Return the name of the third volume."""
+    """Cut the power, and approve a service from two of the disks. Return the name of the third volume."""
     *rebooted, unread = history.processes()
     history.cluster.power_off(unread.machine)
     for pod in rebooted:
         history.cluster.power_off(pod.machine)
         history.cluster.power_on(pod.machine)
-    run_for(history, 600, 20, lambda: is_awaiting_members(history))
+    run_for(history, 900, 20, history.needs_approval)
+    history.decide(Action.APPROVE)
+    reconcile_until(history, lambda: is_awaiting_members(history))
     history.accept()
     history.submit_shares()
     return unread.volume
 
 
-def test_unread_volume_is_not_redundant_if_the_recovery_had_to_trust_the_disks():
-    history = opened(trusted=True)
+def test_unread_volume_is_not_redundant_if_the_recovery_had_no_proof():
+    history = opened()
     unread = open_without_reading_a_volume(history)
     reconcile_until(history, lambda: history.status.attempt is None)
-    assert history.status.service.approved_loss is None
     assert history.status.volume(unread).continued_by is None
     history.run_to_completion()
     assert not is_redundant(history, unread)
 
 
-def test_unread_volume_is_not_redundant_if_a_service_on_trusted_disks_opened_unobserved():
-    history = opened(trusted=True)
+def test_unread_volume_is_not_redundant_if_a_service_without_a_proof_opened_unobserved():
+    history = opened()
     unread = open_without_reading_a_volume(history)
     history.pass_time(2)
     kill(history)
     run_for(history, 600, 20, lambda: history.status.recoveries == 1)
     history.run_to_completion()
     assert history.status.recoveries == 2
-    assert not any(past.approval for past in history.status.history)
     assert not is_redundant(history, unread)
 
 

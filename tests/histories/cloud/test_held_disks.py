@@ -29,8 +29,8 @@ FORCE_DETACH_OPTION = "disable-force-detach-on-timeout"
 HELD = "attached to the deleted Nodes m0, m1"
 
 
-def after_deletion(*, trusts_disks=False, **cluster):
-    history = production_network("abcabc", trusts_disks=trusts_disks)
+def after_deletion(**cluster):
+    history = production_network("abcabc")
     vars(history.cluster).update(cluster)
     delete_vms(history, majority_hosts(history))
     history.statuses.clear()
@@ -121,12 +121,6 @@ def test_pod_without_a_host_is_not_blamed_on_the_disk_after_that_time():
     run_for(history, 450, 30)
     assert HELD not in history.status.message
     assert "recovery exclude" in history.status.next_step
-
-
-def test_waiting_is_not_called_harmless_if_a_deadline_can_accept_a_loss():
-    history = after_deletion(trusts_disks=True)
-    assert HELD in history.status.message
-    assert WAIT not in history.status.next_step
 
 
 def test_waiting_is_harmless_although_out_of_service_is_set():

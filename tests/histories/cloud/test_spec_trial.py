@@ -11,6 +11,7 @@ import pytest
 from ccf_operator.api.attempt_status import SpecTrial
 from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.domain import effects as fx
+from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.domain.recovery.spec_trial import SCHEDULED_WITHIN
 from histories.cloud.cloud_events import outlast_start_deadlines, restart_with_memory
 from model.governed import opened
@@ -115,7 +116,7 @@ def test_recovery_returns_to_the_previous_revision_if_the_spec_does_not_fit_eith
 
 
 @pytest.mark.parametrize("by_hand", [False, True], ids=["trial", "corrected spec"])
-def test_recreated_candidate_is_awaited_although_trusted_disks_would_suffice(by_hand):
+def test_recreated_candidate_is_awaited_if_the_other_hosts_lost_power(by_hand):
     history = stopped_without_a_spare_host()
     *cut_off, intact = used_hosts(history)
     for _ in range(3):
@@ -129,7 +130,7 @@ def test_recreated_candidate_is_awaited_although_trusted_disks_would_suffice(by_
     if by_hand:
         history.request_memory(str(TINY))
     run_for(history, TRY, pause=25)
-    assert history.status.attempt.winner.tx_id.seqno >= max(history.committed)
+    assert best_candidate(history.status.attempt).tx_id.seqno >= max(history.committed)
 
 
 def test_trial_ends_if_the_api_server_keeps_refusing_the_pods_of_the_spec():

@@ -18,12 +18,12 @@ from ccf_operator.stage.room import report_failure
 from model.cloud import LongLedgerKubernetes, production_network, replace_host, upgrade_node_pool
 from model.deferred_history import scrubbed
 from model.kubernetes_model import IMAGES
-from model.steps.scenarios import has_winner, kill, opened, reconcile_until
+from model.steps.scenarios import kill, opened, reconcile_until
 from model.steps.volumes import host_in, lose_host, run_for
 
 
-def test_trusted_disks_do_not_skip_the_only_volume_whose_host_kept_its_power():
-    history = opened(trusted=True)
+def test_recovery_waits_for_the_only_volume_whose_host_kept_its_power():
+    history = opened()
     history.settle()
     cluster = history.cluster
     survivor = cluster.pods[history.leader().pod]
@@ -40,8 +40,8 @@ def test_trusted_disks_do_not_skip_the_only_volume_whose_host_kept_its_power():
             sync(pod, machine, now)
 
     cluster._sync = start_late
-    reconcile_until(history, lambda: has_winner(history))
-    assert history.status.attempt.winner.tx_id.seqno == len(history.committed)
+    reconcile_until(history, history.needs_approval)
+    assert max(it.tx_id for it in history.status.attempt.candidates).seqno == len(history.committed)
 
 
 @pytest.mark.parametrize("has_spare", [False, True], ids=["control: new network", "spare in the failed zone"])

@@ -247,15 +247,6 @@ def test_recovery_after_all_hosts_reboot_requires_approval() -> None:
     assert world.status.reason == "ApprovalRequired"
 
 
-def test_recovery_after_all_hosts_reboot_needs_no_approval_if_disks_are_trusted() -> None:
-    world = World(recovery={"trustMachineDisks": True}).running()
-    world.write(5)
-    world.change_boot_ids()
-    world.kill(*world.living())
-    world.settle()
-    assert world.phase() is Phase.AWAITING_MEMBERS
-
-
 def test_manual_mode_blocks_the_recovery_until_approval() -> None:
     world = World(recovery={"mode": "Manual"}).running()
     world.kill(*world.living())

@@ -12,9 +12,9 @@ from model.world import World
 from support.domain.given import START
 
 
-def network(result: WriteCheckResult, count: int, trust: bool = False) -> World:
+def network(result: WriteCheckResult, count: int) -> World:
     """Return a running network in which `count` nodes have this result, and every volume has a readable ledger."""
-    world = World(recovery={"trustMachineDisks": trust}).running()
+    world = World().running()
     for node in world.status.nodes[:count]:
         node.write_check = WriteCheck(result=result, at=START, runtime_class="kata")
     world.write(7)
@@ -22,18 +22,16 @@ def network(result: WriteCheckResult, count: int, trust: bool = False) -> World:
     return world
 
 
-@pytest.mark.parametrize("trust", [False, True])
 @pytest.mark.parametrize(
     ("result", "count", "required"),
     [(WriteCheckResult.MISSING, 2, True), (WriteCheckResult.MISSING, 1, False), (WriteCheckResult.FOUND, 3, False)],
 )
-def test_recovery_requires_approval_unless_enough_volumes_received_the_writes(result, count, required, trust) -> None:
-    world = network(result, count, trust)
+def test_recovery_requires_approval_unless_enough_volumes_received_the_writes(result, count, required) -> None:
+    world = network(result, count)
     world.kill(*world.living())
     world.settle()
     assert (world.attempt.phase is AttemptPhase.AWAITING_APPROVAL) is required
     if required:
-        assert "trustMachineDisks" not in world.attempt.message
         world.decide(Action.APPROVE, world.attempt.token)
         world.settle()
     assert world.phase() is Phase.AWAITING_MEMBERS
@@ -47,9 +45,8 @@ def test_starting_a_recovery_announces_the_approval() -> None:
     assert "approval" in world.answered[decision][0][1]
 
 
-@pytest.mark.parametrize("trust", [False, True])
-def test_adoption_does_not_count_a_volume_that_failed_the_check(trust) -> None:
-    world = network(WriteCheckResult.MISSING, 2, trust)
+def test_adoption_does_not_count_a_volume_that_failed_the_check() -> None:
+    world = network(WriteCheckResult.MISSING, 2)
     world.delete()
     world.recreate()
     world.settle()

@@ -8,12 +8,11 @@ from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.decision import Action
 from ccf_operator.api.node_status import Command
 from ccf_operator.api.restore_status import Adopted
-from ccf_operator.api.spec import Recovery
 from ccf_operator.api.status import Phase
 from ccf_operator.domain.nodes.new_records import new_node
 from ccf_operator.domain.nodes.termination import prove_node_termination
 from ccf_operator.domain.presentation.measurements import measure
-from ccf_operator.domain.recovery.data_loss.assessment import tolerated_volume_losses, why_writes_may_be_lost
+from ccf_operator.domain.recovery.data_loss.assessment import doubt_about_runtime, tolerated_volume_losses
 from ccf_operator.domain.recovery.data_loss.findings import DiskDoubt
 from model.world import World
 from support.domain import given
@@ -22,9 +21,9 @@ from support.domain.given import START, node_id, record, terminated
 CONFIDENTIAL = {"platform": "AKSVirtualNodes", "securityPolicy": {"configMapKeyRef": {"name": "policy", "key": "rego"}}}
 
 
-def network(with_vm: int, trust: bool) -> World:
+def network(with_vm: int) -> World:
     """Return a running network whose spec is not confidential, although some nodes ran that way."""
-    world = World(recovery={"trustMachineDisks": trust}).running()
+    world = World().running()
     for node in world.status.nodes[:with_vm]:
         node.own_vm = True
     world.write(7)
@@ -64,15 +63,14 @@ def test_a_running_kubernetes_node_does_not_prove_that_writes_were_kept(own_vm, 
     ],
     ids=["vm", "no-vm", "adopted-vm", "adopted-no-vm", "unknown-among-vms", "unknown"],
 )
-def test_trusting_disks_covers_only_nodes_without_a_vm(nodes, adoption, doubt) -> None:
+def test_only_a_node_with_its_own_vm_may_keep_writes_in_its_pod(nodes, adoption, doubt) -> None:
     status = given.status(*nodes, adopted=adoption)
-    assert why_writes_may_be_lost(status, Recovery(trust_machine_disks=True), node_id("a")) is doubt
+    assert doubt_about_runtime(status, node_id("a")) is doubt
 
 
-@pytest.mark.parametrize("trust", [False, True])
 @pytest.mark.parametrize(("with_vm", "required"), [(1, False), (2, True), (3, True)])
-def test_recovery_requires_approval_unless_enough_nodes_had_no_vm(with_vm, trust, required) -> None:
-    world = network(with_vm, trust)
+def test_recovery_requires_approval_unless_enough_nodes_had_no_vm(with_vm, required) -> None:
+    world = network(with_vm)
     world.kill(*world.living())
     world.settle()
     assert (world.attempt.phase is AttemptPhase.AWAITING_APPROVAL) is required
@@ -82,9 +80,8 @@ def test_recovery_requires_approval_unless_enough_nodes_had_no_vm(with_vm, trust
     assert world.phase() is Phase.AWAITING_MEMBERS
 
 
-@pytest.mark.parametrize("trust", [False, True])
-def test_adopted_volumes_remember_the_vms(trust, wording) -> None:
-    world = network(3, trust)
+def test_adopted_volumes_remember_the_vms(wording) -> None:
+    world = network(3)
     world.delete()
     world.recreate()
     world.settle()
@@ -98,22 +95,20 @@ def test_adopted_volumes_remember_the_vms(trust, wording) -> None:
     assert world.attempt.message == wording
 
 
-@pytest.mark.parametrize("trust", [False, True])
 @pytest.mark.parametrize(("with_vm", "announced"), [(1, False), (2, True)])
-def test_starting_a_recovery_announces_the_approval(with_vm, trust, announced) -> None:
-    world = network(with_vm, trust)
+def test_starting_a_recovery_announces_the_approval(with_vm, announced) -> None:
+    world = network(with_vm)
     assert world.status.recovery_token is not None
     decision = world.decide(Action.START, world.status.recovery_token)
     world.settle()
     assert ("approval" in world.answered[decision][0][1]) is announced
 
 
-@pytest.mark.parametrize("trust", [False, True])
 @pytest.mark.parametrize(("with_vm", "tolerated"), [("", 1), ("a", 0), ("abc", -2)])
-def test_running_nodes_with_a_vm_tolerate_no_loss(with_vm, trust, tolerated) -> None:
+def test_running_nodes_with_a_vm_tolerate_no_loss(with_vm, tolerated) -> None:
     nodes = [record(name, machine=given.host_record(name), own_vm=name in with_vm or None) for name in "abc"]
     status = given.status(*nodes, configuration=given.configuration(*"abc"))
-    context = given.context(status, spec=given.spec(recovery={"trustMachineDisks": trust}))
+    context = given.context(status)
     assert tolerated_volume_losses(context) == tolerated
 
 

@@ -319,11 +319,9 @@ def test_start_warns_if_the_recovery_will_require_approval(wording) -> None:
     unknown = status(*[record(n, machine=None) for n in "abc"], configuration=configuration("a", "b", "c"))
     warned = result_of(reconcile(unknown, new_decision(), machines=None))[1]
     assert warned == wording
-    trusting = spec(recovery={"trustMachineDisks": True})
-    for known, how in ((healthy(), spec()), (unknown, trusting)):
-        message = result_of(reconcile(known, new_decision(), machines=None, spec=how))[1]
-        assert len(message) < len(warned), "the warning about approval is left out"
-        assert message == wording
+    message = result_of(reconcile(healthy(), new_decision(), machines=None))[1]
+    assert len(message) < len(warned), "the warning about approval is left out"
+    assert message == wording
 
 
 def test_start_is_accepted_with_two_of_three_volumes() -> None:

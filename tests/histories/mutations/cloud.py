@@ -7,7 +7,6 @@ from unittest.mock import ANY
 
 from ccf_operator.api.attempt_status import CandidateResult
 from ccf_operator.api.decision import Action
-from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss
 from ccf_operator.stage.reuse import Match, Reuse
 from histories.mutations.mutation import Mutation, UnitTest
 from histories.mutations.replacements import return_false, return_none, return_true
@@ -267,16 +266,6 @@ MUTATIONS = (
             "histories.cloud.test_placement",
             "test_a_rollout_with_one_spare_host_ends_spread",
             {"spread": "Preferred", "nodes": 3, "zones": "abcc", "expected": [1, 1, 1]},
-        ),
-    ),
-    Mutation(
-        5,
-        "trusted disks are proof enough to skip a candidate",
-        "domain.recovery.waiting.is_loss_ruled_out",
-        lambda it: not assess_data_loss(it.status, it.attempt, it.spec.recovery).loss_possible,
-        UnitTest(
-            "histories.cloud.test_volume_faults",
-            "test_trusted_disks_do_not_skip_the_only_volume_whose_host_kept_its_power",
         ),
     ),
     Mutation(

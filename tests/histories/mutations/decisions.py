@@ -246,8 +246,8 @@ MUTATIONS = (
         return_false,
         UnitTest(
             "histories.decisions.test_own_vms",
-            "test_recovery_requires_approval_unless_enough_nodes_had_no_vm",
-            {"with_vm": 3, "trust": True, "required": True},
+            "test_starting_a_recovery_announces_the_approval",
+            {"with_vm": 2, "announced": True},
         ),
     ),
     Mutation(

@@ -403,13 +403,6 @@ MUTATIONS = (
         ),
     ),
     Mutation(
-        28,
-        "the advice promises an approval that trusted disks do not need",
-        "domain.recovery.stalled_candidates.judge_exclusion",
-        lambda _stakes, _excluded: ExclusionRisk.NEEDS_APPROVAL,
-        UnitTest("histories.test_long_waits", "test_advice_warns_that_trusted_disks_need_no_approval"),
-    ),
-    Mutation(
         5,
         "a replay that reports no progress is abandoned after candidateDeadline",
         "domain.recovery.replay.last_sign_of_life",

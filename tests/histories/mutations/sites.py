@@ -154,15 +154,6 @@ MUTATIONS = (
         _active_site("test_switchover_with_a_possible_loss_cannot_be_approved"),
     ),
     Mutation(
-        36,
-        "a handover relies on trusted disks after a power cut",
-        "domain.archive.switchover.settings_for_proof",
-        lambda context: context.spec.recovery,
-        UnitTest(
-            "histories.sites.test_site_verdicts", "test_switchover_does_not_rely_on_trusted_disks_after_a_power_cut"
-        ),
-    ),
-    Mutation(
         16,
         "the old PVCs of a failover are surplus",
         "domain.archive.handed_over_volumes.handed_over_volumes",

@@ -10,22 +10,22 @@ from model.steps import scenarios
 _JUDGE = "domain.recovery.data_loss.verdict.judge_data_loss"
 
 
-def _forget_earlier_attempts(status, attempt, *, trusts_disks):
-    return judge_data_loss(status.model_copy(update={"history": []}), attempt, trusts_disks=trusts_disks)
+def _forget_earlier_attempts(status, attempt):
+    return judge_data_loss(status.model_copy(update={"history": []}), attempt)
 
 
-def _assume_complete_history(status, attempt, *, trusts_disks):
+def _assume_complete_history(status, attempt):
     shorter = status.model_copy(update={"history": status.history[: HISTORY - 1]})
-    return judge_data_loss(shorter, attempt, trusts_disks=trusts_disks)
+    return judge_data_loss(shorter, attempt)
 
 
-def _accept_trust_as_proof(status, attempt, *, trusts_disks):
+def _accept_any_winner_as_proven(status, attempt):
     proven = attempt.model_copy(update={"lossless_since": attempt.winner.chosen_at})
-    return judge_data_loss(status, proven, trusts_disks=trusts_disks)
+    return judge_data_loss(status, proven)
 
 
 def _always(verdict):
-    return lambda *_arguments, **_options: DataLoss(verdict=verdict)
+    return lambda *_: DataLoss(verdict=verdict)
 
 
 def _verdicts(name: str, **parameters: object) -> UnitTest:
@@ -63,9 +63,9 @@ MUTATIONS = (
     ),
     Mutation(
         8,
-        "trusted disks prove that nothing was lost",
+        "a winner that an earlier release chose without a proof counts as complete",
         _JUDGE,
-        _accept_trust_as_proof,
-        _verdicts("test_recovery_that_trusts_the_disks_reports_a_possible_loss"),
+        _accept_any_winner_as_proven,
+        _verdicts("test_winner_that_an_earlier_release_chose_without_a_proof_reports_a_possible_loss"),
     ),
 )

@@ -29,9 +29,9 @@ def with_durability(durability):
     return history
 
 
-def after_power_cut(*, is_observed: bool, trusted: bool = False) -> History:
+def after_power_cut(*, is_observed: bool) -> History:
     """Every host loses its last two commits, which the operator may have seen."""
-    history = opened(trusted=trusted)
+    history = opened()
     history.settle()
     for _ in range(3):
         history.write()

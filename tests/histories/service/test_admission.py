@@ -342,7 +342,7 @@ def test_candidate_that_lacks_a_label_is_recreated():
 
 
 def asked_without_two_running_nodes():
-    history = opened(trusted=True)
+    history = opened()
     recover_without_two_running_nodes(history)
     run_until(history, lambda: len(selected(history)) == 3)
     history.admission.policy = Policy.MIRRORS

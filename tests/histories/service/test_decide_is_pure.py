@@ -18,7 +18,7 @@ def test_decide_does_not_change_its_observation(monkeypatch):
         return make_draft(observation)
 
     monkeypatch.setattr(Draft, "of", remember)
-    history = opened(1, trusted=True)
+    history = opened(1)
     apply_events(history, event_sequence("kill", *["nodes", "pass"] * 6))
     assert history.status.phase is Phase.AWAITING_MEMBERS
     assert seen

@@ -43,7 +43,7 @@ _LAST_PVC_GOES = ("delete claim", ("reject", 0, 2), "torn pass", "take finalizer
 @example(sequence=event_sequence(*["pass"] * 8, ("fill", 0, 1), "pass", "pass", "torn pass"), nodes=3)
 @given(sequence=events(*HARMLESS), nodes=st.sampled_from([1, 2, 3, 3, 3, 4]))
 def test_network_recovers_from_harmless_faults_without_data_loss(sequence: list[Event], nodes: int) -> None:
-    history = opened(nodes, trusted=True)
+    history = opened(nodes)
     history.ccf.always_reports_state = nodes % 2 == 0  # Some histories run on a release before 7.0.12.
     _check_that_it_recovers(history, sequence)
 
@@ -51,7 +51,7 @@ def test_network_recovers_from_harmless_faults_without_data_loss(sequence: list[
 @pytest.mark.parametrize("said", range(4), ids=["tainted", "deleted", "tainted, pods linger", "deleted, pods linger"])
 @pytest.mark.parametrize("back", range(3), ids=["still given up", "taken back", "with its kubelet"])
 def test_network_recovers_when_a_candidate_declared_lost_returns_while_awaiting_members(said: int, back: int) -> None:
-    history = opened(2, trusted=True)
+    history = opened(2)
     apply_events(history, event_sequence("pass", "pass", "kill", "nodes", "pass", "pass", "pass"))
     apply_events(history, event_sequence(("believed gone", 1, said), ("pass", 1, 0)))
     assert history.status.phase is Phase.AWAITING_MEMBERS
@@ -72,7 +72,7 @@ def test_network_recovers_when_a_candidate_declared_lost_returns_while_awaiting_
 )
 @given(sequence=events(*HARMLESS), driver_works=st.booleans())
 def test_network_recovers_with_volume_snapshots_enabled(sequence: list[Event], driver_works: bool) -> None:
-    history = opened(3, trusted=True)
+    history = opened(3)
     history.snapshots_become_ready, history.ccf.always_reports_state = driver_works, True
     policy = "Required" if driver_works else "BestEffort"
     before = SnapshotBefore.model_validate({"policy": policy, "deadline": "10s"})
@@ -84,7 +84,7 @@ def test_network_recovers_with_volume_snapshots_enabled(sequence: list[Event], d
 @SEARCH
 @given(sequence=events(*HARMLESS), refused=st.booleans())
 def test_network_recovers_whether_comparers_run_or_are_refused(sequence: list[Event], refused: bool) -> None:
-    history = opened(3, trusted=True)
+    history = opened(3)
     history.cluster.has_long_ledgers, history.refused = True, frozenset({CompareLedger} if refused else ())
     _check_that_it_recovers(history, sequence)
 
@@ -425,7 +425,7 @@ def test_regression_history_ends_healthy_or_with_a_next_step(nodes: int, sequenc
     nodes=st.sampled_from([1, 3, 3]),
 )
 def test_network_recovers_from_platform_faults_without_data_loss(sequence: list[Event], nodes: int) -> None:
-    history = opened(nodes, trusted=True)
+    history = opened(nodes)
     apply_events(history, sequence)
     history.run_to_completion()
     if history.needs_approval():

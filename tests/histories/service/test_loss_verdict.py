@@ -32,8 +32,8 @@ def recovered(history: History) -> History:
     return history
 
 
-def after_crash(*, trusted: bool = False) -> History:
-    history = opened(trusted=trusted)
+def after_crash() -> History:
+    history = opened()
     kill(history)
     return history
 
@@ -48,9 +48,8 @@ def test_service_that_was_never_recovered_has_no_verdict() -> None:
     assert verdict(opened()) is None
 
 
-@pytest.mark.parametrize("trusted", [False, True])
-def test_proven_recovery_reports_no_loss_to_the_members_and_after_the_opening(trusted: bool) -> None:
-    history = after_crash(trusted=trusted)
+def test_proven_recovery_reports_no_loss_to_the_members_and_after_the_opening() -> None:
+    history = after_crash()
     reconcile_until(history, lambda: is_awaiting_members(history))
     assert verdict(history) == NONE_LOST
     assert recovered(history).status.message.startswith(f"The service is open. {NONE_LOST} in the last recovery.")
@@ -62,15 +61,6 @@ def test_approved_recovery_reports_a_possible_loss_without_the_arithmetic() -> N
     assert "find-out-what-was-lost.md" in history.status.message
     assert "complete ledger" not in history.status.message
     assert "complete ledger" in history.status.service.approved_loss
-
-
-def test_recovery_that_trusts_the_disks_reports_a_possible_loss() -> None:
-    history = opened(trusted=True)
-    for machine in history.cluster.machines:
-        history.cluster.power_off(machine)
-    history.heal()
-    past = recovered(history).status.history[0]
-    assert (verdict(history), past.approval, past.data_loss.cause) == (MAY_BE_LOST, None, LossCause.DISKS_TRUSTED)
 
 
 def test_recovery_without_an_observed_commit_reports_a_certain_loss() -> None:
@@ -135,6 +125,18 @@ def test_recovery_that_an_earlier_release_began_reports_a_possible_loss() -> Non
     assert verdict(recovered(history)) == MAY_BE_LOST
 
 
+def test_winner_that_an_earlier_release_chose_without_a_proof_reports_a_possible_loss() -> None:
+    history = after_crash()
+    reconcile_until(history, lambda: is_awaiting_members(history))
+    history.status.attempt.lossless_since = None
+    history.reconcile()
+    assert verdict(history) == MAY_BE_LOST
+    assert "Opening the service makes that loss final" in history.status.next_step
+    assert "--accept-failed-check NoRollback" in history.status.next_step
+    past = recovered(history).status.history[0]
+    assert (verdict(history), past.number, past.approval) == (MAY_BE_LOST, 1, None)
+
+
 def test_only_an_approved_loss_is_still_reported_after_a_week() -> None:
     proven, approved = recovered(after_crash()), recovered(after_power_cut(is_observed=False))
     for history in (proven, approved):
@@ -167,9 +169,8 @@ def test_power_cut_with_synchronous_writes_reports_no_loss() -> None:
     assert verdict(recovered(history)) == NONE_LOST
 
 
-@pytest.mark.parametrize("trusts_disks", [False, True], ids=["with an approval", "trustMachineDisks"])
-def test_power_cut_that_erases_an_unseen_opening_is_reported_as_a_possible_loss(trusts_disks):
-    history = opened(trusted=trusts_disks)
+def test_power_cut_that_erases_an_unseen_opening_is_reported_as_a_possible_loss():
+    history = opened()
     kill(history)
     reconcile_until(history, lambda: is_awaiting_members(history))
     history.settle()
@@ -179,10 +180,10 @@ def test_power_cut_that_erases_an_unseen_opening_is_reported_as_a_possible_loss(
 
     for host in history.cluster.machines:
         history.cluster.power_off(host, unsynced=3)
-    # The setting accepts this loss, so only the verdict is checked.
+    # The approval accepts this loss, so only the verdict is checked.
     history.committed = committed_before
     history.invariants.give_up([history.status.attempt.winner.public_key])
-    history.run_to_completion(decides=not trusts_disks)
+    history.run_to_completion(decides=True)
 
     assert committed - set(history.leader().log)
     assert verdict(history) == MAY_BE_LOST

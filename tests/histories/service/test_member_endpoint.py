@@ -62,7 +62,7 @@ def test_the_joiners_stay_reachable_if_the_winner_terminates() -> None:
 
 
 def test_no_service_is_reachable_while_the_old_one_is_back() -> None:
-    history = opened(trusted=True)
+    history = opened()
     recover_without_two_running_nodes(history)
     history.accept()
     reconnect_hosts(history, "m0", "m1")
@@ -90,7 +90,7 @@ def test_the_old_service_is_reachable_again_if_the_attempt_is_abandoned() -> Non
 
 
 def test_the_label_is_not_added_before_the_old_nodes_have_lost_it() -> None:
-    history = opened(trusted=True)
+    history = opened()
     old = history.status.service.public_key
     history.refused = frozenset({fx.SetGovernanceLabel})
     recover_without_two_running_nodes(history)

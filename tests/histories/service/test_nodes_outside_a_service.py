@@ -20,7 +20,7 @@ def wait(history, minutes):
 
 @pytest.mark.parametrize("always_reports_state", [False, True])
 def test_waiting_joiners_do_not_prevent_the_proof_of_a_quorum_loss(always_reports_state):
-    history = opened(5, trusted=True)
+    history = opened(5)
     history.ccf.always_reports_state = always_reports_state
     *_, third, second, first = names(history)
     kill(history, first, second)
@@ -34,7 +34,7 @@ def test_waiting_joiners_do_not_prevent_the_proof_of_a_quorum_loss(always_report
 
 def replaying(snapshot=None):
     """Return a history in which all nodes have died and their candidates are replaying."""
-    history = opened(3, trusted=True)
+    history = opened(3)
     history.ccf.replays_slowly, history.cluster.snapshot = True, snapshot
     kill(history)
     history.settle()
@@ -83,7 +83,7 @@ def test_a_candidate_that_stops_answering_times_out_after_the_usual_deadline():
 
 
 def test_a_hung_replay_times_out_and_its_transactions_are_not_dropped_without_approval():
-    history = opened(3, trusted=True)
+    history = opened(3)
     behind = next(name for name in names(history) if not history.process(name).leads)
     history.process(behind).slow = True
     assert_writes_commit(history)

@@ -33,7 +33,7 @@ from model.steps.scenarios import (
 
 @cache
 def _waiting_joiners(nodes: int) -> History:
-    history = opened(nodes, trusted=True)
+    history = opened(nodes)
     kill(history, *(p.pod for p in backups(history)[: nodes // 2]))
     history.settle()
     history.pass_time(30)
@@ -116,7 +116,7 @@ def unsigned_vote(*versions: str) -> tuple[History, list[Process]]:
 
     The primary and the joiner have died, so only the new configuration has lost its majority.
     """
-    history = opened(3, trusted=True)
+    history = opened(3)
     history.spec = history.spec.model_copy(update={"nodes": 4})
     history.generation += 1
     history.settle()

@@ -17,14 +17,14 @@ from model.steps.scenarios import has_winner, opened
 
 
 def with_refused_edit() -> History:
-    history = opened(3, trusted=True)
+    history = opened(3)
     history.allowed_secrets = AllowedSecrets(())
     use_secret(history, used=True)
     return history
 
 
 def with_revoked_secret() -> History:
-    history = opened(3, trusted=True)
+    history = opened(3)
     use_secret(history, used=True)
     history.run_to_completion()
     history.allowed_secrets = AllowedSecrets(())

@@ -136,7 +136,7 @@ def phase(history: History) -> AttemptPhase | None:
 def test_returning_service_is_reported_and_nothing_is_lost_without_approval(
     point: Point, gone: int, back: list[tuple[int, int]], apart: bool, tail: list[Event], of_two: Action
 ) -> None:
-    history = opened(trusted=True)
+    history = opened()
     history.of_two = of_two
     apply_events(history, [Event("believed gone", 3, gone)])
     point(history)

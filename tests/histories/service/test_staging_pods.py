@@ -36,7 +36,7 @@ def _scale(history, nodes):
 
 def _with_joiner(until):
     """Return a network of one node and the name of its joiner, as soon as `until(record)` holds in the status."""
-    history = opened(1, trusted=True)
+    history = opened(1)
     _scale(history, 2)
     reconcile_until(history, lambda: len(history.status.nodes) == 2 and until(history.status.nodes[1]))
     return history, history.status.nodes[1].name
@@ -79,7 +79,7 @@ def test_fixed_history_passes_with_staging_pods(scenario):
 @given(sequence=events(*HARMLESS), nodes=st.sampled_from([1, 3, 3]), long_ledgers=st.booleans())
 def test_random_history_recovers_and_loses_nothing(sequence, nodes, long_ledgers):
     with staging_pods_enabled():
-        history = opened(nodes, trusted=True)
+        history = opened(nodes)
         history.cluster.has_long_ledgers = long_ledgers
         apply_events(history, sequence)
         history.run_to_completion()
@@ -120,7 +120,7 @@ def test_the_operator_can_crash_after_every_effect(killed):
 
 @staging_pods_enabled()
 def test_each_step_is_recorded_before_the_next_one_takes_effect():
-    history = opened(1, trusted=True)
+    history = opened(1)
     _scale(history, 2)
     history.cluster.sticks.append(PodState.STAGING)
     reconcile_until(history, lambda: history.status.nodes[-1].state is PodState.STAGING)
@@ -237,7 +237,7 @@ def test_a_node_is_not_terminated_while_a_second_staging_pod_runs():
 
 @staging_pods_enabled()
 def test_a_candidate_is_staged_again_if_an_earlier_node_turns_out_to_be_running():
-    history = opened(1, trusted=True)
+    history = opened(1)
     [old] = history.status.nodes
     history.refused = frozenset({fx.UngatePod})
     kill(history)
@@ -265,7 +265,7 @@ def test_the_staging_pod_keeps_a_deleted_pvc_until_the_nodes_pod_is_scheduled():
 
 @staging_pods_enabled()
 def test_a_refused_node_pod_is_reported_for_its_candidate():
-    history = opened(1, trusted=True)
+    history = opened(1)
     kill(history)
     reconcile_until(history, lambda: any(pod.is_staging for pod in history.cluster.pods.values()))
     history.refused = frozenset({fx.CreateNode})

@@ -133,7 +133,7 @@ def test_standing_approval_does_not_cover_the_loss():
     old = recovered(nodes=3)
     site = restored(old)
     terms = {"allVolumesVerified": True, "outOfService": {"rpo": "24h"}}
-    recovery = Recovery.model_validate({"standingApproval": terms, "trustMachineDisks": True})
+    recovery = Recovery.model_validate({"standingApproval": terms})
     site.spec = site.spec.model_copy(update={"recovery": recovery})
     run(adopt(site), after=3600)
     assert_approval_names_later_service(site, old)

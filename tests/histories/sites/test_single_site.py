@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from ccf_operator.api.restore_status import RestoredBackup
-from ccf_operator.api.spec import Recovery, Restore
+from ccf_operator.api.spec import Restore
 from ccf_operator.contract.archive import Task
 from ccf_operator.contract.volume_annotation import read_annotation, write_annotation
 from ccf_operator.model.labels import ARCHIVE_ANNOTATION, VOLUME_ANNOTATION
@@ -102,7 +102,6 @@ def test_older_disks_need_an_approval_if_the_bucket_fails_after_the_claim():
     old, backup, ledger = original(None)
     fence(old)
     new = decide(new_cluster(old, backup), "VolumesFound")
-    change(new, recovery=Recovery(trust_machine_disks=True))
     new.fail_over("unnamed")
     reconcile_until(new, lambda: new.status.promotion and new.status.promotion.claimed_at)
     new.connection.is_down = True
@@ -172,7 +171,6 @@ def test_restore_to_a_new_prefix_warns_that_the_original_can_still_open(name, wa
     new = new_cluster(old, backup)
     for volume in new.cluster.claims.values():
         volume.annotations.pop(ARCHIVE_ANNOTATION, None)
-    change(new, recovery=Recovery(trust_machine_disks=True))
     new.change_destination(Bucket())
     if was_applied_again:
         decide(new, "VolumesFound").delete_and_apply()
@@ -195,11 +193,10 @@ def test_stopped_clone_opens_with_an_unused_prefix(name, loses_status):
     assert health(run(run(clone), after=120)) == health(run(old)) == ("Running", "Running", "Ready")
 
 
-def test_copy_without_a_ccfarchive_needs_an_approval_even_with_trusted_disks():
+def test_copy_without_a_ccfarchive_needs_an_approval():
     old = active_site(None, 3)
     new = new_cluster(old, back_up(old))
     new.archive = None
-    change(new, recovery=Recovery(trust_machine_disks=True))
     assert decide(new, "VolumesFound").status.reason == "ApprovalRequired"
 
 

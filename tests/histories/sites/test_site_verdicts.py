@@ -5,15 +5,13 @@ import pytest
 from ccf_operator.api.attempt_status import LossCause
 from ccf_operator.api.decision import Action
 from ccf_operator.api.reasons import Reason
-from ccf_operator.api.spec import Recovery
 from ccf_operator.contract.archive import Task
-from model.checks.loss_verdicts import MAY_BE_LOST, NONE_FOUND, NONE_LOST, LossVerdicts, shown_verdict
-from model.site_history import Site, active_site
+from model.checks.loss_verdicts import MAY_BE_LOST, NONE_FOUND, NONE_LOST, shown_verdict
+from model.site_history import active_site
 from model.steps.scenarios import reconcile_until
 from model.steps.site_steps import (
     adopt_as_another_network,
     assert_recovers,
-    change,
     commit,
     fence,
     replaced,
@@ -33,21 +31,19 @@ def test_failover_reports_a_possible_loss_and_marks_the_followers_volume():
     assert (verdict(west), past.archive_copies) == (MAY_BE_LOST, [past.winner_volume])
 
 
-@pytest.mark.parametrize(("trusts_disks", "expected"), [(False, NONE_FOUND), (True, MAY_BE_LOST)])
-def test_switchover_reports_no_loss_unless_the_disks_are_trusted(trusts_disks, expected):
+def test_switchover_reports_only_what_the_old_site_found():
     east, west = sites()
-    for site in (east, west):
-        change(site, recovery=Recovery(trust_machine_disks=trusts_disks))
     ledger = commit(east)
     east.switch_over("west")
     run(run(east))
     assert_recovers(west, ledger)
-    assert verdict(west) == expected
+    assert verdict(west) == NONE_FOUND
+    [promoted] = {event.message for event in west.published if event.reason == "Promoted"}
+    assert promoted.endswith(f"{NONE_FOUND}.")
 
 
-def test_switchover_does_not_rely_on_trusted_disks_after_a_power_cut():
+def test_switchover_is_blocked_after_a_power_cut():
     east = active_site("east")
-    change(east, recovery=Recovery(trust_machine_disks=True))
     run(east, after=20).switch_over_unchecked("west")
     reconcile_until(east, lambda: east.status.start is not None)
     for host in east.cluster.machines:
@@ -55,38 +51,6 @@ def test_switchover_does_not_rely_on_trusted_disks_after_a_power_cut():
     for host in east.cluster.machines:
         east.cluster.power_on(host)
     assert run(run(east), after=20).status.reason == Reason.SWITCHOVER_BLOCKED
-
-
-@pytest.mark.parametrize(("new_site_trusts_disks", "expected"), [(False, NONE_FOUND), (True, MAY_BE_LOST)])
-def test_handover_that_lost_a_commit_promises_only_what_the_old_site_found(
-    new_site_trusts_disks, expected, monkeypatch
-):
-    """An old site that cannot read Nodes trusts its disks, and a power cut takes the commit of a late client."""
-    monkeypatch.setattr(LossVerdicts, "check", lambda self, history: None)  # The setting accepts this loss.
-    east = active_site("east")
-    change(east, recovery=Recovery(trust_machine_disks=True))
-    east.cluster.machine_views = lambda: None
-    west = Site(east.bucket, "west", 1, standby=True, recovery={"trustMachineDisks": new_site_trusts_disks})
-    commit(east)
-    run(west)
-    east.switch_over("west")
-    reconcile_until(east, lambda: east.status.start is not None)
-    while east.status.start.ending_since is None:
-        east.reconcile(stop_after=0)
-    east.late.clear()
-    east.write()
-    committed = set(east.committed.values())
-    for host in east.cluster.machines:
-        east.cluster.power_off(host, unsynced=1)
-    for host in east.cluster.machines:
-        east.cluster.power_on(host)
-    run(run(east), after=20)
-    west.run_to_completion(rounds=6)
-
-    assert committed - set(west.leader().log)
-    assert verdict(west) == expected
-    [promoted] = {event.message for event in west.published if event.reason == "Promoted"}
-    assert promoted.endswith(f"{NONE_FOUND}.")
 
 
 def test_adoption_of_complete_own_volumes_reports_no_loss_and_marks_no_volume():

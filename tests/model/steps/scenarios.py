@@ -29,8 +29,8 @@ Scenario = Callable[[], list[str] | None]
 
 
 @cache
-def _opened(nodes: int, trusted: bool, _with_staging_pods: bool) -> History:
-    history = History(nodes, recovery={"trustMachineDisks": trusted})
+def _opened(nodes: int, _with_staging_pods: bool) -> History:
+    history = History(nodes)
     history.settle()
     history.open()
     history.settle()
@@ -38,9 +38,9 @@ def _opened(nodes: int, trusted: bool, _with_staging_pods: bool) -> History:
     return history
 
 
-def opened(nodes: int = 3, *, trusted: bool = False) -> History:
+def opened(nodes: int = 3) -> History:
     """Return a running network with a few committed transactions."""
-    history = copy.deepcopy(_opened(nodes, trusted, staging.is_enabled()))
+    history = copy.deepcopy(_opened(nodes, staging.is_enabled()))
     for _ in range(3):
         history.write()
     return history
@@ -66,6 +66,13 @@ def names(history: History) -> list[str]:
 def heal_and_assert_healthy(history: History) -> None:
     """Repair all faults, and check that the network becomes healthy and idle without data loss."""
     history.run_to_completion()
+    assert_healthy_without_loss(history)
+
+
+def heal_and_approve_if_needed(history: History) -> None:
+    """Like `heal_and_assert_healthy`, if the advice is a taint, after which a ledger may lack its last writes."""
+    history.run_to_completion()
+    history.run_to_completion(decides=history.needs_approval())
     assert_healthy_without_loss(history)
 
 
@@ -459,14 +466,15 @@ def only_a_lagging_ledger_remains() -> None:
     assert_blocked_without_winner(history)
 
 
-def power_cut_loses_observed_commits(trusted: bool = True) -> None:
+def power_cut_loses_observed_commits() -> None:
     """A power cut on all hosts loses entries that the high-water mark covers."""
-    history = opened(trusted=trusted)
+    history = opened()
     history.pass_time(6)
     history.settle()
     for machine in history.cluster.machines:
         history.cluster.power_off(machine, unsynced=2)
     assert_blocked_without_winner(history)
+    assert "The operator saw transaction" in history.status.attempt.message
 
 
 def power_cut_loses_unobserved_commits() -> None:
@@ -985,7 +993,7 @@ def node_returns_before_its_candidate_is_created() -> None:
 
 def there_are_two_services(of_two: Action = Action.ABORT) -> None:
     """The old service returns after the members opened another, which was recovered from one volume with approval."""
-    history = opened(trusted=True)
+    history = opened()
     history.of_two = of_two
     declare_hosts_lost(history, "m0", "m1")
     reconcile_until(history, lambda: history.status.attempt is not None)
@@ -1090,7 +1098,7 @@ def candidates_are_evicted_before_they_start() -> list[str]:
 
 def rejected_candidate_keeps_running() -> None:
     """The candidate is unresponsive. Its kubelet reports the termination only on deletion. It is then replaced."""
-    history = opened(1, trusted=True)
+    history = opened(1)
     kill(history)
     reconcile_until(history, lambda: history.processes())
     [candidate] = names(history)
@@ -1118,7 +1126,7 @@ def unstarted_pods_get_the_corrected_spec() -> None:
 
 def refused_joiner_is_not_created_from_a_changed_spec() -> None:
     """This holds even if there is no primary through which a replacement could join."""
-    history = opened(trusted=True)
+    history = opened()
     history.refused = frozenset({fx.CreateNode})
     kill(history, history.processes()[0].name)
     history.settle()
@@ -1145,18 +1153,18 @@ def first_nodes_never_start() -> None:
 
 def exit_of_rejected_winner_is_never_reported() -> None:
     """The status explains how to check whether the winner still runs, and how to confirm that it does not."""
-    history = opened(1, trusted=True)
+    history = opened(1)
     kill(history, *names(history))
     reconcile_until(history, lambda: has_winner(history))
     (winner,) = names(history)
     history.cluster.reject(winner, "NodeAffinity", runs_on=False, reports="never")
-    heal_and_assert_healthy(history)
+    heal_and_approve_if_needed(history)
 
 
 def rejected_node_keeps_running() -> None:
     """Clients are no longer routed to the node, and the status explains how to replace it."""
     for nodes in (1, 3):
-        history = opened(nodes, trusted=True)
+        history = opened(nodes)
         history.cluster.reject(names(history)[0], "Evicted", runs_on=True, reports="deleted")
         history.settle()
         assert "Evicted" in history.status.message
@@ -1243,7 +1251,7 @@ def pods_lose_their_finalizers_and_are_deleted() -> None:
 
 def a_candidate_pod_vanishes_before_its_exit_is_observed() -> list[str]:
     """The volume is not read while the candidate may run. The status explains how to confirm its termination."""
-    history = opened(1, trusted=True)
+    history = opened(1)
     history.cluster.sticks += [PodState.PULLING]
     kill(history)
     reconcile_until(history, lambda: len(history.cluster.pods) == 1 and not history.processes())
@@ -1261,7 +1269,7 @@ def a_candidate_pod_vanishes_before_its_exit_is_observed() -> list[str]:
     assert pod.record.name in history.status.message
     reported = [history.status.message]
     assert "node.kubernetes.io/out-of-service" in history.status.next_step
-    heal_and_assert_healthy(history)
+    heal_and_approve_if_needed(history)
     return reported
 
 
@@ -1412,7 +1420,7 @@ def check_status_edit_stops_no_node(network: History, **fields: object) -> None:
 
 def finished_adoption_is_restored_to_status() -> None:
     """During an adoption, the absence of a primary is enough to prove a quorum loss."""
-    history = opened(trusted=True)
+    history = opened()
     kill(history)
     history.pass_time(5)
     history.lose_status()
@@ -1440,7 +1448,7 @@ def finished_start_decision_is_restored_to_status() -> None:
 def a_node_is_given_another_id() -> None:
     """The responding node is not an impostor, because its service or its PVC confirms its ID."""
     for nodes in (1, 3):
-        history = opened(nodes, trusted=True)
+        history = opened(nodes)
         history.settle()
         first, *others = history.status.nodes
         check_status_edit_stops_no_node(history, nodes=[first.model_copy(update={"node_id": "f" * 64}), *others])
@@ -1477,7 +1485,7 @@ def candidates_are_edited_out_of_an_attempt() -> None:
 
 def kubelets_register_their_machines_again() -> None:
     """Kubernetes Nodes are deleted and immediately registered again, while their CCF nodes are unresponsive."""
-    history = opened(trusted=True)
+    history = opened()
     running = names(history)
     silent = [pod for pod in history.processes() if pod.name != running[-1]]
     for pod in silent:

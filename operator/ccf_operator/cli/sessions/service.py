@@ -14,6 +14,7 @@ from ccf_operator.api.attempt_status import Attempt, AttemptPhase, Winner
 from ccf_operator.api.reasons import DOUBTING_REASONS, Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.site_status import SiteRole
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import NodeStatus
 from ccf_operator.cli.cluster.network import Network
@@ -22,6 +23,9 @@ from ccf_operator.cli.display.formatting import shorten
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.sessions.own_nodes import foreign_nodes
 from ccf_operator.domain.backup_text import opening_warnings
+from ccf_operator.domain.recovery.data_loss.sentences import describe_cause, describe_verdict
+from ccf_operator.domain.recovery.data_loss.verdict import winners_loss
+from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.member.findings import CheckName
 from ccf_operator.model.command_lines import plugin_command
 from ccf_operator.model.txid import TxID, recovered_tx_id
@@ -239,7 +243,7 @@ def _check_recovery(network: Network, expected: Expected, answers: NodeAnswers) 
                 f"{other}.",
             )
         )
-    checks += _check_recovered_ledger(winner, attempt)
+    checks += _check_recovered_ledger(network.status, attempt, winner)
     if attempt.timeline.losers_gone_at is None:
         checks.append(
             Check(
@@ -250,10 +254,12 @@ def _check_recovery(network: Network, expected: Expected, answers: NodeAnswers) 
     return checks
 
 
-def _check_recovered_ledger(winner: Winner, attempt: Attempt) -> list[Check]:
+def _check_recovered_ledger(status: NetworkStatus, attempt: Attempt, winner: Winner) -> list[Check]:
     if not _is_consistent(winner):
         what = f"A service that was created at {winner.create_tx_id} cannot have been recovered up to {winner.tx_id}."
         return [Check(ServiceFinding.BAD, f"The operator's status is inconsistent. {what}")]
+    if not attempt.approved_loss and (loss := winners_loss(status)) is not None:
+        return [Check(ServiceFinding.DOUBT, join_sentences(describe_verdict(loss), describe_cause(loss)))]
     return [
         Check(ServiceFinding.DOUBT, f"{attempt.approver} approved this possible data loss: {shorten(one)}")
         for one in attempt.approved_loss

@@ -20,7 +20,7 @@ from ccf_operator.domain.presentation.consequences import of_decision
 from ccf_operator.domain.recovery.stakes import Stakes
 from ccf_operator.model.command_lines import plugin_command, stopped_node_flags
 
-_LOSS_SETTINGS = ("mode", "standingApproval", "trustMachineDisks")
+_LOSS_SETTINGS = ("mode", "standingApproval")
 """The only settings that a consequence depends on. Another one that this plugin cannot parse must not block it."""
 
 

@@ -424,13 +424,12 @@ def render(network: Network, current_plan: RecoveryPlan, now: datetime) -> Rende
         parts.append(titled(f"Candidates of attempt {attempt.number}, best first", *candidates))
     losses = () if is_only_obstructed(network.status) else current_plan.possible_loss  # No ledger was judged yet.
     lines = [marked("✗", shorten(line), "bad") for line in losses]
-    is_trusted = bool((network.spec.get("recovery") or {}).get("trustMachineDisks"))
     if attempt is not None and attempt.winner is not None and attempt.reason is not Reason.TWO_SERVICES:
-        lines.insert(0, verdict_line(judge_data_loss(network.status, attempt, trusts_disks=is_trusted)))
+        lines.insert(0, verdict_line(judge_data_loss(network.status, attempt)))
     if lines:
         parts.append(titled("Possible data loss", *lines))
     elif attempt is not None and _is_loss_assessed(attempt):
-        parts.append(titled("Possible data loss", _without_findings(network.status, attempt, is_trusted=is_trusted)))
+        parts.append(titled("Possible data loss", _without_findings(network.status, attempt)))
     if current_plan.why:
         parts.append(titled("Why", *(marked("-", with_flags_in_text(shorten(line))) for line in current_plan.why)))
     if current_plan.choices:
@@ -438,14 +437,12 @@ def render(network: Network, current_plan: RecoveryPlan, now: datetime) -> Rende
     return Group(*(line for part in parts for line in (part, "")))
 
 
-def _without_findings(status: NetworkStatus, attempt: Attempt, *, is_trusted: bool) -> RenderableType:
+def _without_findings(status: NetworkStatus, attempt: Attempt) -> RenderableType:
     """Render what can still be lost if the attempt's ledgers show no possible loss."""
-    loss = judge_data_loss(status, attempt, trusts_disks=is_trusted)
+    loss = judge_data_loss(status, attempt)
     if loss.handed_over or loss.cause in (LossCause.NOT_PROVEN, LossCause.EARLIER_ATTEMPT, LossCause.ARCHIVE_NOT_READ):
         return verdict_line(loss)
-    relies_on_trust = is_trusted and attempt.lossless_since is None
-    unless = ", unless a disk lost writes (trustMachineDisks)" if relies_on_trust else ""
-    return Text.assemble(("✓ ", "good"), f"No committed transaction is missing{unless}.")
+    return Text.assemble(("✓ ", "good"), "No committed transaction is missing.")
 
 
 def _is_loss_assessed(attempt: Attempt) -> bool:

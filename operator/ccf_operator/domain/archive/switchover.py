@@ -13,7 +13,6 @@ from dataclasses import replace
 from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.service_status import Verdict
-from ccf_operator.api.spec import Recovery
 from ccf_operator.contract.archive import ArchiveReport, Result, Task
 from ccf_operator.domain.archive.acknowledgements import standby_obstacle
 from ccf_operator.domain.archive.claim import archive_claim_hold
@@ -68,20 +67,9 @@ def handover_hold(context: ReadOnlyContext) -> AttemptState | None:
         return switchover_blocked(NEEDS_SITE)
     if (hold := archive_claim_hold(context)) is not None:
         return hold if hold.reason is Reason.CLAIMING_ARCHIVE else switchover_blocked(hold.message)
-    if loss := describe_assessment(assess_data_loss(context.status, context.attempt, settings_for_proof(context))):
+    if loss := describe_assessment(assess_data_loss(context.status, context.attempt)):
         return switchover_blocked(join_sentences("Committed transactions may be missing.", *loss))
     return None
-
-
-def settings_for_proof(context: ReadOnlyContext) -> Recovery:
-    """Return the recovery settings without `trustMachineDisks`, because the new site reports a handover as complete.
-
-    An operator that cannot read Nodes never knows whether a host has restarted, so it still needs that setting.
-    """
-    recovery = context.spec.recovery
-    if context.observation.machines is None:
-        return recovery
-    return recovery.without_trusted_disks()
 
 
 def switchover_blocked(why: str) -> AttemptState:

@@ -24,7 +24,7 @@ from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.quorum.quorum_loss import deciding_minority, majority
 from ccf_operator.domain.quorum.service import view_recorded_service
 from ccf_operator.domain.quorum.verdict import judge_service_loss
-from ccf_operator.domain.recovery.data_loss.assessment import doubt_despite_trusted_disks
+from ccf_operator.domain.recovery.data_loss.assessment import doubt_about_runtime
 from ccf_operator.domain.recovery.next_attempt import volumes_of
 from ccf_operator.domain.recovery.tokens import numbered_token, recovery_token
 from ccf_operator.domain.sentences import join_sentences
@@ -138,15 +138,12 @@ def _can_rule_out_loss(context: ReadOnlyContext) -> bool:
 
     The proof needs enough nodes to overlap every quorum, and all writes of those nodes must provably be on their
     volumes. A running node counts if the boot ID of its Kubernetes node is known, because that ID can later show that
-    no reboot discarded writes. With `spec.recovery.trustMachineDisks`, every node counts. A node with its own VM never
-    counts, and neither does one that failed the write check.
+    no reboot discarded writes. A node with its own VM never counts, and neither does one that failed the write check.
     """
     if context.status.configuration is None:
         return True
     nodes = context.status.configuration.nodes
-    provable = [node for node in nodes if doubt_despite_trusted_disks(context.status, node) is None]
-    if context.spec.recovery.trust_machine_disks:
-        return len(provable) >= deciding_minority(len(nodes))
+    provable = [node for node in nodes if doubt_about_runtime(context.status, node) is None]
     known = [record for node in provable if (record := context.status.by_node_id(node)) is not None]
     return sum(map(will_have_all_writes, known)) >= deciding_minority(len(nodes))
 

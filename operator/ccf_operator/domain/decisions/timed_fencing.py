@@ -31,7 +31,7 @@ from ccf_operator.domain.protection.platform import nodes_not_on_snp, requires_s
 from ccf_operator.domain.quorum.quorum_loss import Deadlock, QuorumLoss, deciding_minority
 from ccf_operator.domain.quorum.stuck_quorum import leaderless_nodes, silent_or_stuck_nodes
 from ccf_operator.domain.quorum.survivors import is_being_fenced
-from ccf_operator.domain.recovery.data_loss.assessment import doubt_despite_trusted_disks
+from ccf_operator.domain.recovery.data_loss.assessment import doubt_about_runtime
 from ccf_operator.domain.recovery.fencing import may_still_answer
 from ccf_operator.domain.recovery.next_attempt import is_latest_generation, survivors_to_keep
 
@@ -144,7 +144,7 @@ def _is_ledger_usable(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 
 def _has_whole_ledger(status: NetworkStatus, record: NodeRecord) -> bool:
-    """Return whether a node's volume provably holds the whole ledger. `trustMachineDisks` is no proof of that."""
+    """Return whether a node's volume provably holds the whole ledger."""
     if record.node_id is None or record.joined_at is None:
         return False  # The node has never caught up.
     if record.backfill is not None:
@@ -153,7 +153,7 @@ def _has_whole_ledger(status: NetworkStatus, record: NodeRecord) -> bool:
         return False
     if not is_latest_generation(status, record.volume, record.generation):
         return False  # Another node has used the volume since.
-    if doubt_despite_trusted_disks(status, record.node_id) is not None:
+    if doubt_about_runtime(status, record.node_id) is not None:
         return False  # The node had its own VM, or failed the write check.
     return start_recovery.will_have_all_writes(record)
 

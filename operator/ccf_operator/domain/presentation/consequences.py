@@ -9,17 +9,17 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from typing import assert_never
 
-from ccf_operator.api.attempt_status import Attempt, AttemptPhase
+from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.api.decision import Action
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.service_status import Verdict
-from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.adoption.older_disks import describe_loss_of_adoption
 from ccf_operator.domain.presentation.consequence import Consequence, Harmful, Harmless
 from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.quorum.quorum_loss import majority
 from ccf_operator.domain.recovery.data_loss.coverage import unread_archive
+from ccf_operator.domain.recovery.data_loss.verdict import winners_loss
 from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.domain.recovery.stakes import Stakes
 from ccf_operator.domain.recovery.stalled_candidates import ExclusionRisk, judge_exclusion
@@ -111,7 +111,7 @@ def of_decision(
         case Action.FAILOVER:
             return _of_failover(status)
         case Action.SWITCHOVER:
-            return _of_switchover(stakes)
+            return Harmless("A switchover loses no data. The operator hands over only a complete ledger.")
         case _:
             assert_never(action)
 
@@ -170,7 +170,7 @@ def of_continuing(stakes: Stakes) -> Consequence:
 
 def of_opening(status: NetworkStatus) -> Consequence:
     """Return what the members lose by opening a service."""
-    if status.attempt is None or not status.attempt.approved_loss:
+    if winners_loss(status) is None:
         return GOVERNANCE
     return Harmful(
         "Nothing more is lost while the service stays closed.",
@@ -191,9 +191,6 @@ def of_exclusion(stakes: Stakes, volumes: Collection[str]) -> Consequence:
                 "transactions of that service, and that loss needs no approval."
             )
             return Harmful(describe_waiting(stakes), f"{final} {later}")
-        case ExclusionRisk.UNASKED:
-            unasked = "Because spec.recovery.trustMachineDisks is set, that loss needs no approval."
-            return Harmful(describe_waiting(stakes), f"{final} {loss} {unasked}")
         case ExclusionRisk.NEEDS_APPROVAL:
             return Harmful(
                 describe_waiting(stakes),
@@ -203,16 +200,7 @@ def of_exclusion(stakes: Stakes, volumes: Collection[str]) -> Consequence:
 
 def describe_waiting(stakes: Stakes) -> str:
     """Return how to wait for the attempt in progress without losing anything."""
-    return _WAIT_IN_MANUAL_MODE if _may_lose_at_deadline(stakes) else WAIT
-
-
-def _may_lose_at_deadline(stakes: Stakes) -> bool:
-    """Return whether the attempt can stop waiting for a volume or the archive, and then continue without a decision."""
-    attempt, recovery = stakes.status.attempt, stakes.recovery
-    if attempt is None or recovery.mode is RecoveryMode.MANUAL:
-        return False
-    awaits_volumes = attempt.phase is not AttemptPhase.AWAITING_APPROVAL
-    return (awaits_volumes and recovery.trust_machine_disks) or may_apply_at_deadline(stakes.status, recovery)
+    return _WAIT_IN_MANUAL_MODE if may_apply_at_deadline(stakes.status, stakes.recovery) else WAIT
 
 
 def _of_start(stakes: Stakes) -> Consequence:
@@ -251,8 +239,6 @@ def _risks_of_choice(stakes: Stakes, attempt: Attempt) -> Iterator[str]:
         best = best_candidate(attempt)
         end = f" up to TxID {best.tx_id}" if best is not None else ""
         yield f"Approving recovers the ledger{end}. You permanently lose any committed transactions that it lacks."
-    elif stakes.recovery.trust_machine_disks and attempt.lossless_since is None:
-        yield "Because spec.recovery.trustMachineDisks is set, the ledger may lack writes that a disk lost."
     if checks := list(_checks_of_deleted_hosts(stakes.status, attempt)):
         yield join_sentences(*checks, f"Otherwise, {_FORK}.")
     if unread_archive(attempt) is not None:
@@ -310,8 +296,6 @@ def _of_adoption(stakes: Stakes, volume: str | None) -> Consequence:
         return Harmful(wait, join_sentences(other_services, *losses))
     if losses:
         return Harmful(wait, join_sentences(*losses, "The operator asks you before it recovers with that loss."))
-    if stakes.recovery.trust_machine_disks:
-        return Harmful(wait, join_sentences("Adopting starts a recovery.", *_trusted_disks(stakes)))
     return Harmless(f"This command loses no data. {_ASKS_FIRST}")
 
 
@@ -322,13 +306,6 @@ def _of_failover(status: NetworkStatus) -> Consequence:
         "If the archive's owner can return with its disks, waiting for it loses no data.",
         join_sentences("A failover is permanent.", *losses, f"If a CCF node of the owner still runs, {_FORK}."),
     )
-
-
-def _of_switchover(stakes: Stakes) -> Consequence:
-    if stakes.recovery.trust_machine_disks:
-        loss = join_sentences("A switchover stops every node.", *_trusted_disks(stakes))
-        return Harmful("You lose no data while the service keeps running here.", loss)
-    return Harmless("A switchover loses no data. The operator hands over only a complete ledger.")
 
 
 def _has_quorum(status: NetworkStatus) -> bool:
@@ -364,29 +341,22 @@ def _describe_destroyed_ledgers(status: NetworkStatus, nodes: Collection[str]) -
 
 
 def _may_lose_unasked(stakes: Stakes) -> bool:
-    recovery = stakes.recovery
-    return recovery.trust_machine_disks or bool(accepted_losses(recovery)) or stakes.status.promotion is not None
+    return bool(accepted_losses(stakes.recovery)) or stakes.status.promotion is not None
 
 
 def _may_skip_volume_unasked(stakes: Stakes) -> bool:
     """Return whether a recovery can continue without the disk of a host that is off, and without a decision."""
-    recovery, standing = stakes.recovery, stakes.recovery.standing_approval
+    standing = stakes.recovery.standing_approval
     accepts_lost_hosts = standing is not None and standing.out_of_service is not None
-    return accepts_lost_hosts or recovery.trust_machine_disks or stakes.status.promotion is not None
+    return accepts_lost_hosts or stakes.status.promotion is not None
 
 
 def _who_accepts_loss(stakes: Stakes) -> Iterator[str]:
     """Yield which loss this network accepts in advance, and that any other loss needs an approval."""
     yield from accepted_losses(stakes.recovery)
-    yield from _trusted_disks(stakes)
     if stakes.status.promotion is not None:
         yield _ANNOUNCED
     yield "The operator asks you before any other loss." if _may_lose_unasked(stakes) else _ASKS_FIRST
-
-
-def _trusted_disks(stakes: Stakes) -> Iterator[str]:
-    if stakes.recovery.trust_machine_disks:
-        yield "Because spec.recovery.trustMachineDisks is set, the loss of writes in a power cut needs no approval."
 
 
 def _who_accepts_loss_after_choice(stakes: Stakes, choice: str) -> Iterator[str]:
@@ -394,7 +364,5 @@ def _who_accepts_loss_after_choice(stakes: Stakes, choice: str) -> Iterator[str]
         yield "The operator shows the possible loss and waits for your decision before it continues."
     else:
         yield "If more can be lost than the failover announced, the operator waits for your decision."
-    if stakes.recovery.trust_machine_disks:
-        yield "If it reads another volume, trustMachineDisks can let it continue without your decision."
     if stakes.recovery.standing_approval is not None:
         yield f"The standing approval does not apply after {choice}."

@@ -25,6 +25,5 @@ def describe_last_recovery(context: ReadOnlyContext) -> str | None:
 
 def describe_current_recovery(context: ReadOnlyContext) -> str:
     """Return the text for an attempt that has a winner."""
-    trusts_disks = context.spec.recovery.trust_machine_disks
-    loss = judge_data_loss(context.status, context.attempt, trusts_disks=trusts_disks)
+    loss = judge_data_loss(context.status, context.attempt)
     return join_sentences(describe_verdict(loss), describe_condition(loss))

@@ -12,6 +12,7 @@ from ccf_operator.ccf.governance.action_descriptions import THE_OPERATOR
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.message import Step
+from ccf_operator.domain.recovery.data_loss.verdict import winners_loss
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.txid import TxID
 
@@ -107,10 +108,7 @@ def how_to_open(context: ReadOnlyContext, governance: GovernanceStatus | None, i
 
 def _end_of_lossy_recovery(context: ReadOnlyContext) -> TxID | None:
     """Return the end of the recovered ledger, if an agent may have seen a later transaction."""
-    attempt = context.status.attempt
-    if attempt is None or attempt.winner is None or not attempt.approved_loss:
-        return None
-    return attempt.winner.tx_id
+    return context.winner.tx_id if winners_loss(context.status) is not None else None
 
 
 def _vote_if_agent_refuses(context: ReadOnlyContext) -> list[Step]:

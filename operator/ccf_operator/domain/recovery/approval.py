@@ -71,7 +71,7 @@ def is_required_to_discard(assessment: LossAssessment) -> bool:
 def may_be_required(context: ReadOnlyContext) -> bool:
     """Return whether the results so far leave it possible that the choice requires approval."""
     automatic = context.spec.recovery.mode is RecoveryMode.AUTOMATIC and not _newer_volumes(context)
-    return not automatic or assess_data_loss(context.status, context.attempt, context.spec.recovery).loss_possible
+    return not automatic or assess_data_loss(context.status, context.attempt).loss_possible
 
 
 def current_approval(uid: str, attempt: Attempt, assessment: LossAssessment) -> Approval | None:
@@ -236,7 +236,7 @@ def _would_synchronous_writes_help(context: ReadOnlyContext) -> bool:
 
 def _doubt_despite_synchronous_writes(context: ReadOnlyContext, node_id: str) -> DiskDoubt | None:
     """Synchronous writes survive a restart. They do not prove that a host which was declared lost stopped writing."""
-    doubt = why_writes_may_be_lost(context.status, context.spec.recovery, node_id)
+    doubt = why_writes_may_be_lost(context.status, node_id)
     if doubt is DiskDoubt.MACHINE_RESTARTED:
         return DiskDoubt.SINGLE_NODE if may_commit_before_writing(context.status, node_id) else None
     return doubt

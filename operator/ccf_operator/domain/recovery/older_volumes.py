@@ -115,7 +115,7 @@ def is_continued_by_winner(context: ReadOnlyContext, volume: VolumeRecord) -> bo
     attempt = context.attempt
     if attempt.base_service not in (volume.service, volume.continued_by):
         return False
-    if not attempt.approved_loss and attempt.lossless_since is not None:  # That proof does not trust the disks.
+    if not attempt.approved_loss and attempt.lossless_since is not None:
         return True
     if is_old_service_discarded(attempt, context.uid) or may_hold_later_service(attempt, volume):
         return False

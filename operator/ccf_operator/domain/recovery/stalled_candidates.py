@@ -43,8 +43,6 @@ class ExclusionRisk(Enum):
     NONE = auto()
     """The other volumes provably hold every committed transaction."""
     NEEDS_APPROVAL = auto()
-    UNASKED = auto()
-    """Transactions may be missing, but `trustMachineDisks` lets the recovery continue without an approval."""
     LATER_SERVICE = auto()
     """A later release of the operator wrote one of the volumes, so the other ledgers prove nothing about it."""
 
@@ -104,16 +102,14 @@ def has_other_ledger(context: ReadOnlyContext, stalled: Sequence[Candidate]) -> 
 
 def judge_exclusion(stakes: Stakes, excluded: Collection[str]) -> ExclusionRisk:
     """Return what the attempt in progress risks without these volumes."""
-    status, recovery, volumes = stakes.status, stakes.recovery, set(excluded)
+    status, volumes = stakes.status, set(excluded)
     assert status.attempt is not None
     if volumes & stakes.newer_volumes:
         return ExclusionRisk.LATER_SERVICE
     attempt = _after_exclusion(status.attempt, volumes)
-    if assess_data_loss(status, attempt, recovery).loss_possible:
+    if assess_data_loss(status, attempt).loss_possible:
         return ExclusionRisk.NEEDS_APPROVAL
-    without_trust = recovery.without_trusted_disks()
-    is_proven = not assess_data_loss(status, attempt, without_trust).loss_possible
-    return ExclusionRisk.NONE if is_proven else ExclusionRisk.UNASKED
+    return ExclusionRisk.NONE
 
 
 def _after_exclusion(attempt: Attempt, volumes: Set[str]) -> Attempt:

@@ -27,12 +27,8 @@ OLDER_UNSCHEDULED = timedelta(seconds=30)
 
 
 def is_loss_ruled_out(context: ReadOnlyContext) -> bool:
-    """Return whether the best ledger so far provably holds every committed transaction.
-
-    `trustMachineDisks` accepts a risk when nothing better exists. It is no reason to skip a volume that may be better.
-    """
-    without_trust = context.spec.recovery.without_trusted_disks()
-    return not assess_data_loss(context.status, context.attempt, without_trust).loss_possible
+    """Return whether the best ledger so far provably holds every committed transaction."""
+    return not assess_data_loss(context.status, context.attempt).loss_possible
 
 
 def is_grace_over(context: ReadOnlyContext) -> bool:

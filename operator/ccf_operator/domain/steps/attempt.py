@@ -163,7 +163,7 @@ def choose_winner(draft: Draft, loss: QuorumLoss) -> None:
     The result is a winner, a reason to wait, or the replacement of this attempt with one that recovers another service.
     """
     attempt = draft.attempt
-    assessment = assess_data_loss(draft.status, attempt, draft.spec.recovery)
+    assessment = assess_data_loss(draft.status, attempt)
     attempt.possible_loss = describe_assessment(assessment)
     forks_before, forks = attempt.forks, find_forks(attempt)
     attempt.forks = forks

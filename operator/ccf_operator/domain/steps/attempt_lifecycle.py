@@ -262,7 +262,7 @@ def complete_attempt(draft: Draft) -> None:
 def _data_loss(context: ReadOnlyContext) -> DataLoss | None:
     if context.attempt.winner is None:
         return None
-    return judge_data_loss(context.status, context.attempt, trusts_disks=context.spec.recovery.trust_machine_disks)
+    return judge_data_loss(context.status, context.attempt)
 
 
 def _end(

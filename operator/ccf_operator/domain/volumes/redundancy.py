@@ -47,7 +47,7 @@ def _allowed_loss(past: AttemptSummary) -> bool:
 
 
 def _has_read(past: AttemptSummary, volume: VolumeRecord) -> bool:
-    """Return whether an attempt ranked a volume's ledger. With `trustMachineDisks`, an unread one may hold more."""
+    """Return whether an attempt ranked a volume's ledger. An unread one may hold more, even without an approval."""
     outcome = past.outcome(volume.name)
     return outcome is not None and outcome.result in (CandidateResult.RECOVERED, CandidateResult.SURPASSED)
 

@@ -24,7 +24,7 @@ from ccf_operator.domain.archive.claim import (
 )
 from ccf_operator.domain.archive.pods import location_digest
 from ccf_operator.domain.archive.readiness import image_problem
-from ccf_operator.domain.archive.switchover import handover_hold, handover_pod, settings_for_proof, switchover_obstacle
+from ccf_operator.domain.archive.switchover import handover_hold, handover_pod, switchover_obstacle
 from ccf_operator.domain.archive.takeover import has_stopped
 from ccf_operator.domain.helper_pods.policy import ARCHIVE_RETRY
 from ccf_operator.domain.observation import ContainerView, Terminated
@@ -43,7 +43,6 @@ from support.domain.given import (
     quorum,
     record,
     recovered,
-    spec,
     status,
     terminated,
 )
@@ -160,12 +159,6 @@ def test_standby_image_must_be_probed_and_must_start():
     assert problem(version="7.0.0-dev5") is None
     assert "not been probed" in problem()
     assert "cannot be pulled" in problem(problem=ImageProblem.NOT_STARTED)
-
-
-def test_handover_relies_on_trusted_disks_only_if_nodes_cannot_be_read():
-    trusting = spec(recovery={"trustMachineDisks": True})
-    assert not settings_for_proof(east(spec=trusting)).trust_machine_disks
-    assert settings_for_proof(east(spec=trusting, machines=None)).trust_machine_disks
 
 
 PENDING, CONFIRMED, FAILED = ArchiveClaimState.PENDING, ArchiveClaimState.CONFIRMED, ArchiveClaimState.FAILED

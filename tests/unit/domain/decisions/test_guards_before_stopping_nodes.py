@@ -331,11 +331,11 @@ def test_request_that_is_only_in_the_draft_stops_no_node():
     assert not start_recovery.may_stop_service(network)
 
 
-def test_trusted_disks_rule_out_loss_without_a_boot_id(monkeypatch):
+def test_switchover_cannot_rule_out_loss_without_a_boot_id(monkeypatch):
     monkeypatch.setattr(start_recovery, "switchover_obstacle", lambda *_: None)
     unknown_hosts = {"b": {"machine": None}, "c": {"machine": None}}
     assert "cannot rule out" in start_recovery.obstacle(stuck(**unknown_hosts), "west")
-    assert start_recovery.obstacle(stuck(**unknown_hosts, spec=settings(trustMachineDisks=True)), "west") is None
+    assert start_recovery.obstacle(stuck(), "west") is None
 
 
 def test_intact_joiner_does_not_replace_the_ledgers_of_the_voters():

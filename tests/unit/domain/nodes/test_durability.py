@@ -75,7 +75,7 @@ def doubt_after(*observations, durability=None, evidence=REPORTED, kept=True):
         machines = {"m1": given.machine(**host)} if host is not None else {}
         context = given.context(status, machines=machines, pods={"r": staged("r", synced=0)})
         node.ended = with_disk_evidence(context, node)
-    return why_writes_may_be_lost(given.status(node), Recovery(), node.node_id)
+    return why_writes_may_be_lost(given.status(node), node.node_id)
 
 
 @pytest.mark.parametrize(
@@ -134,14 +134,14 @@ def test_a_single_node_of_a_recent_version_may_lack_reported_commits(version, me
     survey = given.survey(configurations={10: members, 15: ledger_ends_with})
     attempt = given.attempt(given.recovered("a", "2.20", survey=survey), members=members)
     status = given.status(given.record("a", ended=given.terminated(), ccf_version=version), attempt=attempt)
-    assert why_writes_may_be_lost(status, Recovery(trust_machine_disks=True), given.node_id("a")) is doubt
+    assert why_writes_may_be_lost(status, given.node_id("a")) is doubt
 
 
 @pytest.mark.parametrize(("exit_code", "is_intact"), [(0, True), (137, False)])
 def test_a_single_node_that_exited_normally_has_written_everything(exit_code, is_intact):
     node = given.record("a", ended=given.terminated().model_copy(update={"exit_code": exit_code}), ccf_version="7.0.24")
     status = given.status(node, configuration=given.configuration("a"))
-    assert (why_writes_may_be_lost(status, Recovery(), node.node_id) is None) == is_intact
+    assert (why_writes_may_be_lost(status, node.node_id) is None) == is_intact
     assert annotation_of(given.context(status), status.volumes[0]).disk_kept == is_intact
 
 

@@ -6,12 +6,12 @@ import pytest
 
 from ccf_operator.api.node_status import Ended, NodeRecord, TerminationEvidence
 from ccf_operator.domain.recovery.data_loss.assessment import tolerated_volume_losses
-from support.domain.given import configuration, context, host_record, record, spec, status, terminated
+from support.domain.given import configuration, context, host_record, record, status, terminated
 
 
-def tolerated(nodes: list[NodeRecord], **recovery: bool) -> int | None:
+def tolerated(nodes: list[NodeRecord]) -> int | None:
     of = status(*nodes, configuration=configuration(*(node.name for node in nodes)))
-    return tolerated_volume_losses(context(of, spec=spec(recovery=recovery)))
+    return tolerated_volume_losses(context(of))
 
 
 @pytest.mark.parametrize(
@@ -33,11 +33,10 @@ def test_hosts_with_the_most_volumes_are_assumed_to_fail_first(machines: str, ex
         (terminated(TerminationEvidence.MACHINE_DELETED, kept=False), 0),
     ],
 )
-def test_volume_that_may_lack_recent_writes_counts_only_if_disks_are_trusted(ended: Ended, expected: int) -> None:
+def test_volume_that_may_lack_recent_writes_does_not_count(ended: Ended, expected: int) -> None:
     nodes = [
         record("a", machine=host_record("1")),
         record("b", machine=host_record("2")),
         record("c", machine=host_record("3"), ended=ended),
     ]
     assert tolerated(nodes) == expected
-    assert tolerated(nodes, trustMachineDisks=True) == 1

@@ -151,7 +151,6 @@ def test_discarding_commits_of_a_service_that_briefly_returned_requires_approval
     assert attempt is not None
     assert attempt.base_attempt is not None
     assert "2.9999" in " ".join(attempt.possible_loss)
-    assert "trustMachineDisks" not in world.status.message
     world.decide(Action.APPROVE, attempt.token)
     world.settle()
     world.accept()

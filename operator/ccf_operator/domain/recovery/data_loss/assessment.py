@@ -15,7 +15,6 @@ from itertools import accumulate
 from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, Opening, Survey
 from ccf_operator.api.node_status import TerminationEvidence
 from ccf_operator.api.restore_status import WriteRisk
-from ccf_operator.api.spec import Recovery
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.version import version_or_none
@@ -49,15 +48,15 @@ from ccf_operator.domain.recovery.ranking import best_candidate, ledger_end, rec
 from ccf_operator.model.txid import TxID
 
 
-def assess_data_loss(status: NetworkStatus, attempt: Attempt, recovery_spec: Recovery) -> LossAssessment:
+def assess_data_loss(status: NetworkStatus, attempt: Attempt) -> LossAssessment:
     """Return the reasons why committed transactions may be missing from the best candidate's ledger."""
     doubtful = status.prior_network(Opening.DOUBTFUL)
     ledgers = assess_ledgers(
         attempt,
-        lambda node: why_writes_may_be_lost(status, recovery_spec, node),
+        lambda node: why_writes_may_be_lost(status, node),
         doubtful.public_key if doubtful is not None else None,
     )
-    findings = [*ledgers.findings, *find_erased_openings(status, attempt, recovery_spec)]
+    findings = [*ledgers.findings, *find_erased_openings(status, attempt)]
     if _relies_on_archive(status, attempt):
         of_nodes = TooFewLedgers, ConfigurationUnknown, ConfigurationsNotReported
         findings = [one for one in findings if not isinstance(one, of_nodes)]
@@ -89,9 +88,7 @@ def find_unstopped_original(status: NetworkStatus, attempt: Attempt) -> Iterator
         yield OriginalCanOpen(ledger_end(best), is_unprotected)
 
 
-def find_erased_openings(
-    status: NetworkStatus, attempt: Attempt, recovery_spec: Recovery
-) -> Iterator[LaterServicePossible]:
+def find_erased_openings(status: NetworkStatus, attempt: Attempt) -> Iterator[LaterServicePossible]:
     """Yield the volumes from which a power failure may have erased the opening of a failed attempt's service.
 
     Members can open a recovered service before they are asked to. Its ledgers rule that out only if they are complete.
@@ -102,7 +99,7 @@ def find_erased_openings(
     nodes, read = prior.configuration.nodes, {it.volume for it in attempt.candidates if it.survey is not None}
     # A service whose writes are known to be missing is held closed until an administrator aborts its attempt.
     harmless = (None, DiskDoubt.WRITES_MISSING)
-    doubted = [node for node in nodes if why_writes_may_be_lost(status, recovery_spec, node) not in harmless]
+    doubted = [node for node in nodes if why_writes_may_be_lost(status, node) not in harmless]
     if len(nodes) - len(doubted) < deciding_minority(len(nodes)):
         # Approval tokens include a digest of this text, so keep its wording.
         detail = f"it may lack the last writes of the service {prior.public_key[:8]}, which may have been opened"
@@ -183,7 +180,7 @@ def _volumes_by_machine(context: ReadOnlyContext, nodes: Sequence[str]) -> list[
             continue
         if record.own_vm:
             continue
-        if record.ended is None or why_writes_may_be_lost(context.status, context.spec.recovery, node) is None:
+        if record.ended is None or why_writes_may_be_lost(context.status, node) is None:
             found[record.machine.name if record.machine is not None else volume] += 1
     return list(found.values())
 
@@ -215,11 +212,8 @@ def had_own_vm(status: NetworkStatus, node_id: str) -> bool:
     return any(other.own_vm for other in status.nodes)
 
 
-def doubt_despite_trusted_disks(status: NetworkStatus, node_id: str) -> DiskDoubt | None:
-    """Return why a node's writes may never have left its pod, or None.
-
-    `trustMachineDisks` is a statement about the storage of Kubernetes nodes, so it does not cover such writes.
-    """
+def doubt_about_runtime(status: NetworkStatus, node_id: str) -> DiskDoubt | None:
+    """Return why a node's writes may never have left its pod, or None."""
     if had_own_vm(status, node_id):
         return DiskDoubt.OWN_VM
     record = status.by_node_id(node_id)
@@ -231,11 +225,9 @@ def _adopted_risk(status: NetworkStatus, node_id: str) -> WriteRisk | None:
     return (status.adopted.write_risks or {}).get(node_id) if status.adopted is not None else None
 
 
-def why_writes_may_be_lost(status: NetworkStatus, recovery_spec: Recovery, node_id: str) -> DiskDoubt | None:
+def why_writes_may_be_lost(status: NetworkStatus, node_id: str) -> DiskDoubt | None:
     """Return why a node's last writes may be missing from its volume, or None if they are known to be there."""
-    doubt = doubt_despite_trusted_disks(status, node_id)
-    if doubt is None and not recovery_spec.trust_machine_disks:
-        doubt = _doubt_about_page_cache(status, node_id)
+    doubt = doubt_about_runtime(status, node_id) or _doubt_about_page_cache(status, node_id)
     return doubt or (DiskDoubt.SINGLE_NODE if may_commit_before_writing(status, node_id) else None)
 
 

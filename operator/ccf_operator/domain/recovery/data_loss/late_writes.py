@@ -12,7 +12,6 @@ from collections.abc import Iterator, Sequence
 
 from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.api.node_status import NodeRecord
-from ccf_operator.api.spec import Recovery
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.nodes.durability import is_synchronous
 from ccf_operator.domain.nodes.readers import was_read_under_other_boot
@@ -55,19 +54,19 @@ def has_single_node_configuration(attempt: Attempt) -> bool:
 
 def loss_requires_late_write(status: NetworkStatus, attempt: Attempt) -> bool:
     """Return whether tainted or deleted Nodes are the attempt's only doubt, and they meet all conditions."""
-    best, untrusting = best_candidate(attempt), Recovery()
+    best = best_candidate(attempt)
     # The loss of a pinned volume, or of an earlier attempt's service, has more causes than the ledgers show.
     if best is None or attempt.pinned is not None or status.prior_networks or not has_read_every_ledger(status):
         return False
     findings = [
-        *assess_data_loss(status, attempt, untrusting).findings,
+        *assess_data_loss(status, attempt).findings,
         *find_loss_below_current_mark(status, attempt, best),
     ]
     if not findings or not all(isinstance(finding, TooFewLedgers) for finding in findings):
         return False
 
     def doubt_about(node_id: str) -> DiskDoubt | None:
-        return why_writes_may_be_lost(status, untrusting, node_id)
+        return why_writes_may_be_lost(status, node_id)
 
     def other_doubt_about(node_id: str) -> DiskDoubt | None:
         doubt = doubt_about(node_id)

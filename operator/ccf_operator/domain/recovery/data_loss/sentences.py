@@ -45,10 +45,7 @@ _DOUBTS: Mapping[DiskDoubt, str] = {
 _CAUSES: Mapping[LossCause, str] = {
     LossCause.COMMIT_MISSING: "The recovered ledger lacks a transaction that is known to have been committed.",
     LossCause.NOT_PROVEN: "The operator could not prove that the recovered ledger is complete.",
-    LossCause.DISKS_TRUSTED: (
-        "The recovered ledger is complete unless a disk lost writes. The operator assumed that none did, because "
-        "spec.recovery.trustMachineDisks is set."
-    ),
+    LossCause.DISKS_TRUSTED: "The recovered ledger is complete unless a disk lost writes.",
     LossCause.ARCHIVE_NOT_READ: "The operator could not read the archive, which may have later transactions.",
     LossCause.EARLIER_ATTEMPT: (
         "An earlier attempt of this recovery chose a ledger that was not proven complete, or discarded a service."

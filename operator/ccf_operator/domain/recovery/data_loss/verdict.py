@@ -26,7 +26,7 @@ _APPROVED = DataLoss(verdict=LossVerdict.POSSIBLE, cause=LossCause.NOT_PROVEN)
 _NOT_RECORDED = DataLoss(verdict=LossVerdict.POSSIBLE, cause=LossCause.NOT_RECORDED)
 
 
-def judge_data_loss(status: NetworkStatus, attempt: Attempt, *, trusts_disks: bool) -> DataLoss:
+def judge_data_loss(status: NetworkStatus, attempt: Attempt) -> DataLoss:
     """Return whether an attempt's ledger lacks a committed transaction. Its possible loss must be assessed."""
     failed = list(takewhile(lambda past: past.result is not AttemptResult.SUCCEEDED, status.history))
     inherited = {recorded_data_loss(past).verdict for past in failed if _is_continued(past, attempt)}
@@ -35,17 +35,25 @@ def judge_data_loss(status: NetworkStatus, attempt: Attempt, *, trusts_disks: bo
     if LossVerdict.CERTAIN in inherited:
         return DataLoss(verdict=LossVerdict.CERTAIN, cause=LossCause.EARLIER_ATTEMPT)
     earlier = _doubt_from_failed_attempts(failed, inherited)
-    if (cause := next(_gaps_in_proof(status, attempt, trusts_disks), earlier)) is None:
+    if (cause := next(_gaps_in_proof(status, attempt), earlier)) is None:
         return DataLoss(verdict=LossVerdict.RULED_OUT, handed_over=_is_handed_over(status) or None)
     has_other_doubt = cause is not LossCause.NOT_PROVEN or earlier is not None or attempt.has_newer_volume
     is_only_doubt = not has_other_doubt and loss_requires_late_write(status, attempt)
     return DataLoss(verdict=LossVerdict.POSSIBLE, cause=cause, requires_late_write=is_only_doubt or None)
 
 
+def winners_loss(status: NetworkStatus) -> DataLoss | None:
+    """Return the loss that the members accept if they open the winner's service, or None if there is none."""
+    if status.attempt is None or status.attempt.winner is None:
+        return None
+    loss = judge_data_loss(status, status.attempt)
+    return None if loss.verdict is LossVerdict.RULED_OUT else loss
+
+
 def describe_late_write(status: NetworkStatus) -> str | None:
     """Return what a loss in the attempt in progress would require, if a tainted or deleted Node is the only doubt."""
     assert status.attempt is not None
-    return describe_condition(judge_data_loss(status, status.attempt, trusts_disks=False))
+    return describe_condition(judge_data_loss(status, status.attempt))
 
 
 def _doubt_from_failed_attempts(failed: Sequence[AttemptSummary], inherited: Set[LossVerdict]) -> LossCause | None:
@@ -64,17 +72,14 @@ def _has_seen_later_commit(status: NetworkStatus, attempt: Attempt) -> bool:
     return mark.service == attempt.base_service and mark.tx_id > winner.tx_id
 
 
-def _gaps_in_proof(status: NetworkStatus, attempt: Attempt, trusts_disks: bool) -> Iterator[LossCause]:
+def _gaps_in_proof(status: NetworkStatus, attempt: Attempt) -> Iterator[LossCause]:
     """Yield the reasons why the attempt's own evidence does not rule out a loss."""
     if attempt.approved_loss or attempt.possible_loss or attempt.has_newer_volume:
         yield LossCause.NOT_PROVEN
     if unread_archive(attempt) is not None:
         yield LossCause.ARCHIVE_NOT_READ
-    if attempt.lossless_since is None:  # Only a proof that does not trust the disks sets it.
-        yield LossCause.DISKS_TRUSTED if trusts_disks else LossCause.NOT_RECORDED
-    # A handover does not record whether the other site's proof trusted its disks. Both sites normally have one spec.
-    if trusts_disks and _is_handed_over(status):
-        yield LossCause.DISKS_TRUSTED
+    if attempt.lossless_since is None:  # An earlier release could choose a winner without a proof or an approval.
+        yield LossCause.NOT_RECORDED
 
 
 def _is_handed_over(status: NetworkStatus) -> bool:

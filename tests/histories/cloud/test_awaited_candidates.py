@@ -13,6 +13,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.recovery.waiting import is_host_lost
 from histories.service.unattended_recovery import assert_reopens
 from model.cloud import production_network, time_until_winner
+from model.history import History
 from model.steps.scenarios import freeze_candidates, has_winner, names, opened, reconcile_until
 
 
@@ -52,7 +53,8 @@ def test_zone_failure_adds_only_seconds(zones):
 
 @pytest.mark.parametrize("is_power_cut", [False, True])
 def test_vote_waits_for_a_host_only_if_it_may_be_booting(is_power_cut):
-    history = opened()
+    history = History(3, storage={"durability": "Synchronous"})
+    history.run_to_completion()
     for host in history.cluster.machines:
         if is_power_cut or host not in ("m0", "m1"):
             history.cluster.power_off(host)

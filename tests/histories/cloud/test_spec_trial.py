@@ -9,11 +9,13 @@ from functools import cache
 import pytest
 
 from ccf_operator.api.attempt_status import SpecTrial
+from ccf_operator.api.durability import Durability
 from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.domain import effects as fx
 from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.domain.recovery.spec_trial import SCHEDULED_WITHIN
 from histories.cloud.cloud_events import outlast_start_deadlines, restart_with_memory
+from histories.service.lossy_recoveries import change
 from model.governed import opened
 from model.kubernetes_model import HOST_MEMORY
 from model.steps.running_service import run_for
@@ -25,8 +27,9 @@ TRY = SCHEDULED_WITHIN.total_seconds() + 45
 
 
 @cache
-def _stopped(previous, wanted):
+def _stopped(previous, wanted, durability):
     history = opened()
+    change(history, "storage", durability=durability)
     history.request_memory(str(previous))
     history.run_to_completion()
     for machine in history.cluster.machines.values():
@@ -38,9 +41,9 @@ def _stopped(previous, wanted):
     return history
 
 
-def stopped_without_a_spare_host(previous=LARGE, wanted=SMALL):
+def stopped_without_a_spare_host(previous=LARGE, wanted=SMALL, durability=Durability.SYNCHRONOUS):
     """Return a network whose rollout from one memory request to another has stopped."""
-    return copy.deepcopy(_stopped(previous, wanted))
+    return copy.deepcopy(_stopped(previous, wanted, durability))
 
 
 def used_hosts(history):
@@ -117,7 +120,7 @@ def test_recovery_returns_to_the_previous_revision_if_the_spec_does_not_fit_eith
 
 @pytest.mark.parametrize("by_hand", [False, True], ids=["trial", "corrected spec"])
 def test_recreated_candidate_is_awaited_if_the_other_hosts_lost_power(by_hand):
-    history = stopped_without_a_spare_host()
+    history = stopped_without_a_spare_host(durability=Durability.NONE)
     *cut_off, intact = used_hosts(history)
     for _ in range(3):
         history.write()

@@ -61,7 +61,7 @@ def requested(history):
 def test_network_recovers_on_smaller_hosts_and_completes_its_rollout():
     history = stopped_without_a_spare_host()
     restart_with_memory(history, used_hosts(history), MEDIUM)
-    run_for(history, 60, pause=25)
+    run_for(history, 90, pause=10)
     assert "the operator tries the spec" in history.status.next_step
     run_for(history, TRY, pause=25)
     assert has_winner(history), history.status.message

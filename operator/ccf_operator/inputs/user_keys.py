@@ -177,7 +177,9 @@ def check_single_identity(certificates: list[x509.Certificate], name: str) -> No
 
 def has_private_key(content: bytes | str) -> bool:
     """Return whether a certificate or key file contains a private key, even a damaged or encrypted one."""
-    return any(item.kind is _Kind.PRIVATE_KEY for item in _items(as_bytes(content)))
+    raw = as_bytes(content)
+    readings = (raw, raw.replace(b"\0", b""))  # The second one shows a UTF-16 part of a file in another encoding.
+    return any(item.kind is _Kind.PRIVATE_KEY for reading in readings for item in _items(reading))
 
 
 def embeds_private_key(text: str) -> bool:

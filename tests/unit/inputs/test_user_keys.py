@@ -60,6 +60,12 @@ def test_damaged_pem_is_refused_with_its_cause_but_still_counts_as_a_private_key
     assert user_keys.embeds_private_key(damage(PRIVATE))
 
 
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-be"])
+def test_private_key_that_was_appended_in_another_encoding_is_found(encoding):
+    """In Windows PowerShell, `>>` appends UTF-16 to any file."""
+    assert user_keys.has_private_key(CERTIFICATE.encode() + PRIVATE.encode(encoding))
+
+
 @seeded
 @given(saved_pem(CERTIFICATE), st.one_of(saved_pem(PRIVATE), saved_pem(SEC1)))
 def test_member_certificate_and_key_are_normalized_from_any_saved_form(certificate, key):

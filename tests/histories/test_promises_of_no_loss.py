@@ -131,5 +131,16 @@ def test_approval_of_a_complete_ledger_does_not_deny_the_loss_of_an_earlier_atte
     assert "Some committed transactions were lost" in plan_text(history)
 
 
+def test_approval_that_an_earlier_release_requests_without_a_proof_promises_nothing():
+    """With `trustMachineDisks` in Manual mode, release 0.8.0 stores neither a possible loss nor a proof."""
+    history = after_power_cut(is_observed=True)
+    reconcile_until(history, lambda: history.status.reason == Reason.APPROVAL_REQUIRED)
+    attempt = history.status.attempt
+    assert attempt.lossless_since is None
+    attempt.possible_loss = []
+    assert "You permanently lose" in consequence(history, Action.APPROVE)
+    assert "No committed transaction is missing" not in plan_text(history)
+
+
 def test_plan_for_restored_disks_does_not_wait_for_the_fenced_hosts():
     assert "Kubernetes nodes return" not in plan_text(archive_waived())

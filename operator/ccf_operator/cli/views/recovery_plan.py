@@ -12,7 +12,7 @@ from datetime import datetime
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from ccf_operator.api.attempt_status import Attempt, AttemptPhase, LossCause, Start
+from ccf_operator.api.attempt_status import Attempt, AttemptPhase, LossVerdict, Start
 from ccf_operator.api.decision import Action
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.restore_status import OrphanedVolumes
@@ -440,7 +440,7 @@ def render(network: Network, current_plan: RecoveryPlan, now: datetime) -> Rende
 def _without_findings(status: NetworkStatus, attempt: Attempt) -> RenderableType:
     """Render what can still be lost if the attempt's ledgers show no possible loss."""
     loss = judge_data_loss(status, attempt)
-    if loss.handed_over or loss.cause in (LossCause.NOT_PROVEN, LossCause.EARLIER_ATTEMPT, LossCause.ARCHIVE_NOT_READ):
+    if loss.handed_over or loss.verdict is not LossVerdict.RULED_OUT:
         return verdict_line(loss)
     return Text.assemble(("✓ ", "good"), "No committed transaction is missing.")
 

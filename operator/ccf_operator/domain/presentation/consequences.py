@@ -235,7 +235,7 @@ def _of_approval(stakes: Stakes) -> Consequence:
 
 
 def _risks_of_choice(stakes: Stakes, attempt: Attempt) -> Iterator[str]:
-    if attempt.possible_loss or stakes.newer_volumes:
+    if attempt.possible_loss or stakes.newer_volumes or attempt.lossless_since is None:
         best = best_candidate(attempt)
         end = f" up to TxID {best.tx_id}" if best is not None else ""
         yield f"Approving recovers the ledger{end}. You permanently lose any committed transactions that it lacks."

@@ -14,7 +14,10 @@ def test_documented_commands_apply_a_network_whose_references_resolve(personal_e
     page = Reading("get-started/create-a-network.md", __file__)
     variables = {"CCF_IMAGE": "registry.example/app:1", "XDG_CONFIG_HOME": str(tmp_path / "config")}
     with Terminal(tmp_path, personal_environment | variables) as terminal:
-        for section in ("Collect the members' public files", "Write the directory", "Apply the directory"):
+        [generate_keys] = page.section("Collect the members' public files")
+        for member in ("alice", "bob", "carol"):
+            terminal.run(generate_keys.text.replace("name=alice", f"name={member}"))
+        for section in ("Write the directory", "Apply the directory"):
             terminal.follow(page.section(section))
         page.finish()
         *others, network = json.loads(terminal.run("kubectl get -k bank -o json"))["items"]

@@ -35,8 +35,9 @@ def test_quickstart_shows_the_whole_manifest_that_its_command_writes() -> None:
 
 def test_production_page_shows_the_settings_and_the_first_line_that_its_command_writes(capsys) -> None:
     page, section = "get-started/create-a-network.md", "Write the directory"
-    ensure_signing_key(Path(), "alice")
-    ensure_encryption_key(Path(), "alice")
+    for member in ("alice", "bob", "carol"):
+        ensure_signing_key(Path(), member)
+        ensure_encryption_key(Path(), member)
     run_init_with_arguments_of(first_block(page, section, "sh"))
     assert capsys.readouterr().out.startswith(first_block(page, section, "text"))
     written = yaml.safe_load(Path("bank/network.yaml").read_text())["spec"]

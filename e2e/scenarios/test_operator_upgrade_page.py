@@ -61,7 +61,7 @@ def test_upgrade_from_the_latest_release_restarts_no_node_and_continues_a_recove
     named = os.environ.get("EARLIER_OPERATOR")
     checkout = Path(named) if named else unpack(LATEST_RELEASE, tmp_path)
     spec = OLD_RELEASE_SPEC if named else {}
-    bank = network(spec=spec, **RELEASED_DEFAULTS)
+    bank = network(spec=spec | {"recovery": {"trustMachineDisks": True}}, **RELEASED_DEFAULTS)  # A removed field
     recovering = network(name="mill", nodes=1, spec=spec, **RELEASED_DEFAULTS)
     try:
         install_checkout(environment, checkout)

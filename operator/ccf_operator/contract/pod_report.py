@@ -26,7 +26,7 @@ def read_report(
         POD_REPORT.check(len(text), "the report")
         found = _with_quoted_wording(load_json(text, "the report"))
         report = adapter(kind).validate_python(found, extra=extra)
-    except ValueError:
+    except (ValueError, OverflowError):
         return None
     return report if all(key in found for key in required) else None
 

@@ -19,3 +19,11 @@ def test_malformed_or_oversized_report_parses_as_none(module, text: str) -> None
 
 def test_backup_report_has_no_key_for_a_seqno_that_it_did_not_miss() -> None:
     assert "missed_seqno" not in backup_report.dump_report(backup_report.BackupReport())
+
+
+@pytest.mark.parametrize(
+    ("created_at", "is_read"), [("2026-01-01T00:00:00Z", True), ("0001-01-01T00:00:00+01:00", False)]
+)
+def test_backup_report_with_a_time_out_of_range_parses_as_none(created_at: str, is_read: bool) -> None:
+    existing = {"content": {}, "created_at": created_at, "network": "bank", "namespace": "a", "network_uid": "b"}
+    assert (backup_report.parse_report(json.dumps({"removed": [], "existing": existing})) is not None) == is_read

@@ -43,7 +43,7 @@ def test_the_values_of_each_release_render_like_the_defaults(helm, tmp_path, val
     """`helm upgrade --reuse-values` uses the previous chart's values.yaml in place of this chart's."""
     chart = shutil.copytree(AGENT_CHART, tmp_path / "chart")
     shutil.copy(values, chart)
-    arguments = ("template", "bank", *options(ACT))
+    arguments = ("template", "bank", *options(ACT), "--set=policy.pollInterval=5s")  # Its default has changed.
     assert helm(*arguments, str(chart)) == helm(*arguments, str(AGENT_CHART))
 
 

@@ -14,6 +14,7 @@ import pytest
 import yaml
 
 from ccf_operator.api.backup_location import BackupLocation, Destination
+from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.cli.preflight import sample_objects
 from ccf_operator.model import labels
 from ccf_operator.render.listing_pod import ListingPod, listing_pod
@@ -135,7 +136,9 @@ def test_upgrade_from_the_latest_release_keeps_a_network_editable(cluster, helm,
 
     patch = ("patch", "ccfnetwork", before["metadata"]["name"], "--type=merge", "--output=json")
     after = json.loads(kubectl(cluster, *patch, '--patch={"spec": {"nodes": 5}}'))
-    assert after["spec"] == before["spec"] | {"nodes": 5}
+    assert after["spec"]["nodes"] == 5
+    assert after["spec"]["pods"]["helperResources"] == resources
+    assert CCFNetworkSpec.model_validate(after["spec"]) == CCFNetworkSpec.model_validate(before["spec"] | {"nodes": 5})
 
 
 @pytest.mark.parametrize("cluster", sorted({VERSION, COSTLIEST}), indirect=True)

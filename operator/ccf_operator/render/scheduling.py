@@ -60,7 +60,7 @@ def _with_previous_pod(network: NetworkRef, record: NodeRecord) -> dict[str, Any
 
     The scheduler counts the requests of the previous pod until its phase is final, and would otherwise move the disk
     away from a full host. The term also selects the new pod, and Kubernetes ignores a term that only the pod itself
-    matches. Unlike a required node affinity, it therefore never hinders an autoscaler once the previous pod has ended.
+    matches. Unlike a required node affinity, it therefore hinders no autoscaler after the previous pod terminates.
     """
     generations = [str(record.generation - 1), str(record.generation)]
     selector = {

@@ -69,7 +69,7 @@ def test_pause_needs_no_commit_unless_the_manifest_sets_the_field(wording):
 def test_status_asks_to_commit_a_suggested_patch(metadata):
     step = f"Run:\n{NetworkCommands('bank', 'default').patch('{}')}"
     assert ("commit" in str(advise(network(metadata, next_step=step))[-1])) is bool(metadata)
-    assert "commit" not in str(advise(network(metadata, next_step="Nobody may patch ccf bank."))[-1])
+    assert "commit" not in str(advise(network(metadata, next_step="No user may patch ccf bank."))[-1])
 
 
 def test_rollout_status_shows_a_pause_that_git_does_not(tmp_path, monkeypatch, capsys):

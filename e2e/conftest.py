@@ -86,6 +86,8 @@ def cloud_setting(environment: Environment, request: pytest.FixtureRequest) -> I
         for setting in _namespace(environment, request):
             yield setting
         _remove(setting.kubectl, {setting.kubectl.namespace})  # Its pods must stop before their hosts are removed.
+    # A restarted kubelet can briefly mark its pods as not ready, at an unknown time. That does not affect a new pod.
+    environment.operator.restart()
 
 
 def _namespace(environment: Environment, request: pytest.FixtureRequest) -> Iterator[Setting]:

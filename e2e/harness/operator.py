@@ -39,6 +39,11 @@ class Operator:
         self.faults.require_alone("scaling the operator")
         self.kubectl.run("scale", f"deployment/{DEPLOYMENT}", f"--replicas={replicas}")
 
+    def restart(self) -> None:
+        """Replace the pods with one new pod, and wait until it is ready."""
+        self.scale(0)
+        self.scale(1)
+
     @contextmanager
     def stopped(self) -> Iterator[None]:
         """Stop the operator during the block, so that it sees the changes only afterwards."""

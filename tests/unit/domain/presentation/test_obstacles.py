@@ -93,6 +93,12 @@ def test_messages_that_name_their_own_disks_are_quoted_once_and_attributed() -> 
     assert obstacles.add_obstacles(described, standing) == described
 
 
+def test_scheduler_is_quoted_without_its_attempts_to_make_room() -> None:
+    cause = "0/3 nodes are available: 3 Insufficient cpu."
+    said = f"{cause} no new claims to deallocate, preemption: 0/3 nodes are available: 3 No preemption victims found."
+    assert obstacles.describe_obstacles([obstacle(reason="Unschedulable", said=said)]).endswith(f": {cause}")
+
+
 @pytest.mark.parametrize(
     ("source", "reason", "first", "second"),
     [

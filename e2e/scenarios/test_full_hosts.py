@@ -43,13 +43,15 @@ def test_disks_move_only_if_their_full_hosts_cannot_take_the_next_pods(cloud_set
     assert bank.missing() == []
 
 
-def test_pods_wait_for_any_new_host_after_other_workloads_have_taken_theirs(cloud_setting):
+def test_pods_wait_for_any_new_host_after_other_workloads_have_taken_theirs(cloud_setting, operator):
     bank = _open(cloud_setting)
     hosts = set(_hosts_of_disks(bank).values())
     spares = sorted(bank.kubectl.names("nodes") - hosts)
     with running_agents(bank, **documented_settings(bank)), _rivals_waiting_for(bank, sorted(hosts)):
         with cloud_setting.faults.no_new_pods(bank.kubectl, *spares):
-            bank.kill(*bank.majority())
+            with operator.stopped():  # Otherwise, the scheduler can try a candidate before it retries a rival.
+                bank.kill(*bank.majority())
+                eventually("two rivals have a host", lambda: len(_scheduled_rivals(bank)) == 2, within=60)
             eventually("an autoscaler could add hosts", lambda: len(_pods_for_any_host(bank)) >= 2, within=60)
         bank.wait_for_recovered(within=240)
     assert len(set(map(bank.machine_of, bank.serving())) & set(spares)) >= 2
@@ -77,9 +79,14 @@ def _pods_for_any_host(bank: Network) -> list[Object]:
     return [pod for pod in bank.pods() if is_unschedulable(pod) and tied.isdisjoint(pod["spec"].get("affinity", {}))]
 
 
+def _scheduled_rivals(bank: Network) -> list[Object]:
+    rivals = (pod for pod in bank.kubectl.list("pods") if pod["spec"].get("priorityClassName") == RIVAL)
+    return [pod for pod in rivals if "nodeName" in pod["spec"]]
+
+
 @contextmanager
 def _rivals_waiting_for(bank: Network, hosts: Sequence[str]) -> Iterator[None]:
-    """Create a pod for each host that takes its room as soon as a node frees it. It evicts nothing and never starts."""
+    """Create a pod for each host that takes its room when a node frees it. It evicts nothing and never starts."""
     priority = {"value": 1000, "preemptionPolicy": "Never"}
     bank.kubectl.apply(
         {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": RIVAL}, **priority}

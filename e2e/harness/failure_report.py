@@ -78,7 +78,7 @@ def _dump_cluster(dump: Path, kubectl: Kubectl) -> None:
         ("get", "ccf,pods,pvc", "--output=wide"),
         ("get", "ccf", "--output=yaml"),
         ("get", "events", "--sort-by=.metadata.creationTimestamp"),
-        ("logs", "--selector=ccf.dev/trusted", "--container=ccf", "--tail=100", "--prefix", "--ignore-errors"),
+        ("logs", "--selector=ccf.dev/network", "--all-containers", "--tail=200", "--prefix", "--ignore-errors"),
     ):
         _append(dump, f"kubectl {' '.join(arguments)}", _output(kubectl, *arguments))
     log = ("logs", "--selector=app.kubernetes.io/name=ccf-operator", "--tail=500", "--prefix")

@@ -45,7 +45,9 @@ class ImageRecord(StatusModel):
         "version.",
     )
     probed_with: Internal[str | None] = Field(
-        default=None, description="Digest of the pod settings with which a standby last probed the image."
+        default=None,
+        description="Digest of the pod settings with which a standby last probed the image, or with which the image "
+        "reported no version.",
     )
     problem: ImageProblem | None = Field(
         default=None,

@@ -57,6 +57,9 @@ SERVICE_CERTIFICATE_FILE = "service_cert.pem"
 PREVIOUS_CERTIFICATE_FILE = "previous_service_cert.pem"
 """The certificate of the service that a candidate recovers."""
 
+VERSION_ARGUMENTS = ("--version", "--config", f"{CONFIG}/{CONFIG_FILE}")
+"""The arguments that make CCF print its version. CCF 7.0 requires `--config` even then, but does not open the file."""
+
 
 def generation(number: int) -> str:
     """Return the directory of a generation, relative to the volume's root."""

@@ -19,6 +19,7 @@ from ccf_operator.api.durability import Durability
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.rollout_status import CurrentRevision
 from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.contract.layout import VERSION_ARGUMENTS
 from ccf_operator.domain.default_durability import EffectiveSpec
 from ccf_operator.domain.observation import SpecReferences
 from ccf_operator.model.digests import digest
@@ -341,7 +342,7 @@ def restore_digest(spec: CCFNetworkSpec) -> str | None:
 
 def probe_digest(spec: CCFNetworkSpec) -> str:
     """Return the digest of all inputs of the pod that detects the image's CCF version."""
-    probe_inputs = [spec.image, spec.command, spec.image_pull_policy]
+    probe_inputs = [spec.image, spec.command, VERSION_ARGUMENTS, spec.image_pull_policy]
     return digest([*probe_inputs, spec.pods.model_dump(mode="json", exclude_defaults=True), _secrets(spec)])
 
 

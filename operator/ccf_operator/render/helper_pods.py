@@ -36,13 +36,13 @@ _PLAN = ("--plan", layout.in_config(layout.STAGE_FILE))
 def image_probe_pod(spec: CCFNetworkSpec, network: NetworkRef, probe: ProbeImage) -> dict[str, Any]:
     """Return the pod that inspects the network's image. It mounts no volumes.
 
-    The pod runs `probe.command` if that is set. Otherwise it runs the node's command with `--version`.
+    The pod runs `probe.command` if that is set. Otherwise it makes the node's command print its version.
     """
     container: dict[str, Any] = {
         "name": layout.CCF,
         "image": spec.image,
         "command": list(probe.command or spec.command),
-        "args": [] if probe.command else ["--version"],
+        "args": [] if probe.command else list(layout.VERSION_ARGUMENTS),
     }
     if spec.image_pull_policy is not None:
         container["imagePullPolicy"] = spec.image_pull_policy

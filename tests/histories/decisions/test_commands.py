@@ -21,6 +21,7 @@ from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import AnswerDecision
 from ccf_operator.domain.observation import ContainerView, DecisionView, Observation, OperatorView
 from ccf_operator.domain.presentation.reasons import MEANINGS, Health
+from ccf_operator.domain.spec_digests import probe_digest
 from model.foreign_joiners import ExposedHistory
 from model.kubernetes_model import COPYING_RUNTIME
 from model.site_history import Site, active_site
@@ -115,7 +116,8 @@ def status_outdated() -> Observation:
 
 
 def image_says_nothing() -> Observation:
-    silent_image = ImageRecord(image="ccf:7", at=START, problem="SaysNothing", detail="usage: app")
+    probed = probe_digest(spec(ccfVersion=None))
+    silent_image = ImageRecord(image="ccf:7", at=START, problem="SaysNothing", detail="usage: app", probed_with=probed)
     unborn = status(service=service(opened_at=None, public_key=None), images=[silent_image])
     return observation(unborn, spec=spec(ccfVersion=None))
 

@@ -109,7 +109,6 @@ def test_digests_of_a_spec_with_every_field_stay_as_released() -> None:
         "first node": spec_digests.first_node_digest(spec, inputs()),
         "storage": spec_digests.storage_digest(spec),
         "scanner": spec_digests.scanner_digest(spec, "operator:1"),
-        "probe": spec_digests.probe_digest(spec),
         "restore": spec_digests.restore_digest(spec),
     } == {
         "revision": "248b519d51600d7a",
@@ -119,6 +118,5 @@ def test_digests_of_a_spec_with_every_field_stay_as_released() -> None:
         "first node": "37aa46308c6f92e3",
         "storage": "c01809c41ba6c905",
         "scanner": "402437bbb09fd1c3",
-        "probe": "6cca6841b4d9ef22",
         "restore": "bdcc97d6edb7a918",
     }

@@ -23,7 +23,8 @@ def test_probe_uses_the_command_and_scheduling_of_a_node_and_mounts_nothing() ->
     spec = CCFNetworkSpec.model_validate(wanted)
     made = image_probe_pod(spec, NETWORK, ProbeImage(names.image_probe(NETWORK.name, probe_digest(spec))))
     [container] = made["spec"]["containers"]
-    assert (container["image"], container["command"], container["args"]) == (spec.image, ["/app/bank"], ["--version"])
+    assert (container["image"], container["command"]) == (spec.image, ["/app/bank"])
+    assert container["args"] == ["--version", "--config", "/config/config.json"]
     assert container["securityContext"]["readOnlyRootFilesystem"] is True
     assert made["spec"]["securityContext"]["runAsNonRoot"] is True
     assert made["spec"]["nodeSelector"] == {"disk": "fast"}

@@ -75,6 +75,10 @@ def probed_images(context: ReadOnlyContext) -> list[ImageRecord]:
     known = record_of(images, image) or ImageRecord(image=image, at=context.now)
     if context.status.is_standby and version_of_image(context.spec, images) is not None:
         return _with_record(images, _probed_by_standby(context, known))
+    if known.problem is ImageProblem.SAYS_NOTHING and version_of_image(context.spec, images) is None:
+        # Another command, or other arguments after an upgrade of the operator, may make the image print its version.
+        is_current = known.probed_with == probe_digest(context.spec)
+        return images if is_current else _with_record(images, ImageRecord(image=image, at=context.now))
     if known.probed_with is not None:  # A standby's probe must not hold up the recovery or its joiners.
         cleared = {"probed_with": None, "asked_again_at": None, "problem": None, "detail": ""}
         return _with_record(images, known.model_copy(update=cleared))
@@ -159,7 +163,7 @@ def is_asked(context: ReadOnlyContext) -> bool:
     """Return whether the spec's image needs a version probe.
 
     It needs one in two cases. Either its tag may have moved, or its version is unknown and no recorded node has run it.
-    An image whose probe already finished without printing a version is not probed again.
+    An image whose probe already finished without printing a version is not probed again with the same settings.
     """
     if (tag := _known_tag(context)) is not None:
         return tag.asked_again_at is not None
@@ -289,7 +293,8 @@ def _apply_probe_result(observation: Observation, known: ImageRecord, pod: PodVi
     version = version_in(log.text)
     if version is None:
         output = log.text.strip() or ended.message or f"The probe exited with code {ended.exit_code} and no output."
-        return _with_problem(known, ImageProblem.SAYS_NOTHING, output)
+        found = _with_problem(known, ImageProblem.SAYS_NOTHING, output)
+        return found.model_copy(update={"probed_with": probe_digest(observation.spec)})
     return ImageRecord(image=known.image, digest=pod.image_digest, version=str(version), at=observation.now)
 
 

@@ -145,9 +145,30 @@ def test_probe_result_is_accepted_after_the_deadline() -> None:
     assert [(one.version, one.problem) for one in ctx.status.images] == [("7.0.22", None)]
 
 
+def without_version() -> NetworkStatus:
+    """Return the status of a new network whose probe has printed no version."""
+    return reconcile(new_network(image_record()), probe(ended_container(0)), ProbeOutput("bank 1.2.3")).status
+
+
 def test_image_that_prints_no_version_is_not_probed_again() -> None:
-    ctx = reconcile(new_network(image_record(problem=ImageProblem.SAYS_NOTHING)))
+    ctx = reconcile(without_version(), after=3600)
+    assert [one.problem for one in ctx.status.images] == [ImageProblem.SAYS_NOTHING]
     assert list(probe_changes(ctx)) == []
+
+
+def test_image_that_printed_no_version_is_probed_again_with_a_corrected_command() -> None:
+    corrected = spec(ccfVersion=None, command=["/opt/bank"])
+    ctx = reconcile(without_version(), spec=corrected, after=3600)
+    assert list(probe_changes(ctx)) == [ProbeImage(names.image_probe("bank", probe_digest(corrected)))]
+
+
+def test_image_that_an_earlier_release_refused_is_probed_again_with_a_new_deadline() -> None:
+    refused = image_record(problem=ImageProblem.SAYS_NOTHING, detail="--config is required")
+    ctx = reconcile(reconcile(new_network(refused), after=3600).status, after=3601)
+    assert is_awaited(ctx)
+    assert list(probe_changes(ctx)) == [ProbeImage(NAME)]
+    ctx = reconcile(ctx.status, probe(ended_container(0)), ProbeOutput("CCF host: ccf-7.0.34\n"), after=3602)
+    assert [(one.version, one.problem) for one in ctx.status.images] == [("7.0.34", None)]
 
 
 @pytest.mark.parametrize(

@@ -438,6 +438,7 @@ async def test_lagging_node_does_not_confirm_the_witnessed_transaction(sandbox):
         ("transaction_status", "InternalError", ["Reading"]),
         ("post", "InvalidAuthenticationInfo", ["Sending"]),
         ("post", "NodeAlreadyRecovering", []),
+        ("post", "ProposalReplay", []),
     ],
 )
 async def test_persistent_failure_during_a_recovery_is_reported_unless_it_is_harmless(

@@ -208,7 +208,8 @@ class Agent:
             if isinstance(error, KeyFailure):
                 self._set_problem(Problem.KEYS, f"{error}.")
                 self._key_monitor.retry_soon()
-            elif error.refusal is Refusal.ALREADY_RECOVERING:  # CCF has enough shares, and is decrypting the ledger
+            elif error.refusal in (Refusal.ALREADY_RECOVERING, Refusal.PROPOSAL_REPLAY):
+                # CCF has enough shares and is decrypting the ledger, or it has this proposal already.
                 self._note_outcome(Problem.SENDING, None)
             else:
                 self._failed_node = view.summary.node_id

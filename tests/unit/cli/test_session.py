@@ -16,6 +16,17 @@ from unit.cli.sessions import cluster_session
 SERVICE = generate_operator_member("service").certificate_pem
 
 
+async def failure_of_message(status: int, code: str, text: str) -> Failure:
+    """Return the plugin's failure if CCF answers a signed message with this error."""
+    answer = httpx.Response(status, json={"error": {"code": code, "message": text}})
+    client = GovernanceClient("node:8080", SERVICE, transport=httpx.MockTransport(lambda _: answer))
+    expected = Expected(SERVICE, key_fingerprint(SERVICE))
+    session = cluster_session(observe(phases.awaiting_members()).network, expected, client=client)
+    with pytest.raises(Failure) as failed:
+        await session.send(Message("/gov/members/proposals/1/ballots/2:submit", b""))
+    return failed.value
+
+
 @pytest.mark.parametrize(
     ("status", "code", "exit_code"),
     [
@@ -26,13 +37,15 @@ SERVICE = generate_operator_member("service").certificate_pem
     ],
 )
 async def test_a_timeout_is_not_reported_as_a_refusal(status: int, code: str, exit_code: Exit, wording) -> None:
-    answer = httpx.Response(status, json={"error": {"code": code, "message": "no response was received"}})
-    client = GovernanceClient("node:8080", SERVICE, transport=httpx.MockTransport(lambda _: answer))
-    expected = Expected(SERVICE, key_fingerprint(SERVICE))
-    session = cluster_session(observe(phases.awaiting_members()).network, expected, client=client)
-    with pytest.raises(Failure) as failed:
-        await session.send(Message("/gov/members/proposals/1/ballots/2:submit", b""))
-    assert failed.value.code is exit_code
-    assert str(failed.value) == wording
-    assert ("maxBodySize" in failed.value.fix) == (status == 413)
-    assert ("may also apply it later" in failed.value.fix) == (status == 504)
+    failure = await failure_of_message(status, code, "no response was received")
+    assert failure.code is exit_code
+    assert str(failure) == wording
+    assert ("maxBodySize" in failure.fix) == (status == 413)
+    assert ("may also apply it later" in failure.fix) == (status == 504)
+
+
+async def test_a_replayed_proposal_is_not_reported_as_having_no_effect() -> None:
+    failure = await failure_of_message(400, "ProposalReplay", "already exists as proposal 1")
+    assert failure.code is Exit.REFUSED
+    assert "may have applied it" in failure.fix
+    assert " proposals " in failure.fix.splitlines()[-1]

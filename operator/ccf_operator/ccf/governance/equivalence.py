@@ -1,6 +1,6 @@
 """Decides whether two proposals have the same meaning.
 
-CCF gives every signed proposal a different ID, so IDs cannot be compared. When a proposal trusts a node, the start of
+CCF gives every stored proposal a different ID, so IDs cannot be compared. When a proposal trusts a node, the start of
 the certificate's validity is ignored, so that the same proposal on a later day is equivalent. The length of the
 validity does count. Both values count in a proposal that renews certificates.
 """

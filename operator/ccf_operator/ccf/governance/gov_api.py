@@ -8,11 +8,12 @@ from __future__ import annotations
 
 import asyncio
 import re
+import secrets
 import ssl
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import aclosing, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from functools import cached_property, lru_cache
 from http import HTTPStatus
@@ -67,7 +68,8 @@ class Member:
 def proposal(member: Member, actions: Sequence[Action], *, created_at: int) -> Message:
     """Return a signed proposal of `actions`, which CCF applies together.
 
-    CCF treats the same actions, signed again, as a new proposal.
+    From 7.0.34, CCF refuses equal actions with an equal time from the same member as a replay, even with a new
+    signature.
     """
     return member.sign(messages.proposal(actions, created_at))
 
@@ -108,6 +110,7 @@ class Refusal(StrEnum):
     NOT_WAITING_FOR_SHARES = "ServiceNotWaitingForRecoveryShares"
     FRONTEND_NOT_OPEN = "FrontendNotOpen"
     PROPOSAL_TOO_OLD = "ProposalCreatedTooLongAgo"
+    PROPOSAL_REPLAY = "ProposalReplay"
     PROPOSAL_NOT_OPEN = "ProposalNotOpen"
     PROPOSAL_NOT_FOUND = "ProposalNotFound"
     VOTE_EXISTS = "VoteAlreadyExists"
@@ -258,16 +261,21 @@ class GovernanceClient:
         return await self._ask("GET", path, params=version | query)
 
     async def propose(self, member: Member, actions: Sequence[Action]) -> Proposal:
-        """Submit a proposal. If earlier proposals were dated in the future, use the earliest time that CCF accepts.
+        """Submit a new proposal, even if the member has proposed the same actions before.
 
-        Any later time would move that limit further ahead for all members.
+        If earlier proposals were dated in the future, use the earliest time that CCF accepts. Any later time would move
+        that limit further ahead for all members.
         """
+        request = messages.proposal(actions, self._created_at())
         try:
-            answer = await self.post(proposal(member, actions, created_at=self._created_at()))
+            answer = await self.post(member.sign(request))
         except GovernanceError as error:
-            if error.earliest_created_at is None:
+            if error.earliest_created_at is None and error.refusal is not Refusal.PROPOSAL_REPLAY:
                 raise
-            answer = await self.post(proposal(member, actions, created_at=error.earliest_created_at))
+            # An equal proposal can have this time already, so only a nonce makes the signed bytes new.
+            created_at = error.earliest_created_at or request.created_at
+            distinct = replace(request, created_at=created_at, nonce=secrets.token_hex(8))
+            answer = await self.post(member.sign(distinct))
         return Proposal(*parse_proposal_reply(answer.body), answer.transaction_id)
 
     async def withdraw(self, member: Member, proposal_id: str) -> None:

@@ -52,6 +52,8 @@ class Request:
     payload: bytes
     created_at: int
     proposal_id: str | None = None
+    nonce: str | None = None
+    """Distinguishes a proposal from one with equal actions and an equal time. CCF ignores its value."""
 
     @property
     def header(self) -> dict[str, Value]:
@@ -59,6 +61,8 @@ class Request:
         header: dict[str, Value] = {"ccf.gov.msg.type": self.type.value, "ccf.gov.msg.created_at": self.created_at}
         if self.proposal_id is not None:
             header["ccf.gov.msg.proposal_id"] = self.proposal_id
+        if self.nonce is not None:
+            header["dev.ccf.nonce"] = self.nonce
         return header
 
 

@@ -195,6 +195,9 @@ def _advice(refusal: Refusal | None, access: Access) -> str:
         Refusal.FRONTEND_NOT_OPEN: "The node is not ready for governance requests yet. Retry in a moment.",
         Refusal.PROPOSAL_TOO_OLD: "Correct this computer's clock, or prepare the message again. If the clock is "
         "correct, earlier proposals were dated in the future. Retry after the Unix time in CCF's message.",
+        Refusal.PROPOSAL_REPLAY: "The service already has this proposal from you, and may have applied it. To propose "
+        "the same actions again, run the command again or prepare a new message. First, check the proposal:\n  "
+        f"{command('proposals', '--all')}",
         Refusal.PROPOSAL_NOT_OPEN: "The proposal is no longer open. To see its state, run:\n  "
         f"{command('proposals', '--all')}",
         Refusal.PROPOSAL_NOT_FOUND: f"To list the proposals, run:\n  {command('proposals')}",

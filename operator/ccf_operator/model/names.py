@@ -7,6 +7,7 @@ name therefore never reuses a name, and CCF never sees the same address twice (C
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 lazy import hashlib
 
@@ -176,9 +177,15 @@ def nodes_domain(network: str, namespace: str, suffix: str) -> str:
     return f"{nodes_service(network)}.{namespace}.{suffix}"
 
 
+def published_domains(network: str, namespace: str, cluster_domain: str, suffixes: Iterable[str | None]) -> set[str]:
+    """Return the DNS domains of nodes that have these suffixes. None stands for cluster DNS."""
+    return {nodes_domain(network, namespace, suffix or f"svc.{cluster_domain}") for suffix in suffixes}
+
+
 def host(node: str, network: str, namespace: str, cluster_domain: str, suffix: str | None = None) -> str:
     """Return the DNS name of a node under `suffix`, or in cluster DNS if there is no suffix."""
-    return f"{node}.{nodes_domain(network, namespace, suffix or f'svc.{cluster_domain}')}"
+    [domain] = published_domains(network, namespace, cluster_domain, [suffix])
+    return f"{node}.{domain}"
 
 
 def authority(host: str, port: int) -> str:

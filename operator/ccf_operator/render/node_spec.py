@@ -71,6 +71,8 @@ class NodeOrder:
     """The CCF version in the node's image, or None if it is unknown."""
     peer_versions: frozenset[CCFVersion] = frozenset()
     """The CCF versions of the other live nodes."""
+    peer_suffixes: frozenset[str | None] = frozenset()
+    """The DNS suffixes of the live nodes. They differ while `spec.dnsSuffix` changes."""
     fills_vacancy: bool = False
     """Whether the node joins a service that has fewer healthy nodes than the spec requests."""
 
@@ -89,6 +91,12 @@ class NodeOrder:
         """The DNS name that the node publishes."""
         network, domain = self.network, self.platform.cluster_domain
         return names.host(self.record.name, network.name, network.namespace, domain, self.record.dns_suffix)
+
+    @property
+    def node_domains(self) -> set[str]:
+        """The DNS domains of the nodes that this node may contact. A redirect can lead to any of them."""
+        network, suffixes = self.network, {self.record.dns_suffix, *self.peer_suffixes}
+        return names.published_domains(network.name, network.namespace, self.platform.cluster_domain, suffixes)
 
     @property
     def security_policy(self) -> str | None:
@@ -178,6 +186,7 @@ def order(
             for one in status.current_nodes()
             if one is not record
         ),
+        peer_suffixes=frozenset(one.dns_suffix for one in status.live_nodes()),
         fills_vacancy=record.command is Command.JOIN and healthy < spec.nodes,
     )
 

@@ -23,6 +23,7 @@ from ccf_operator.model.labels import Role
 from ccf_operator.render.attested_pod import attested
 from ccf_operator.render.node_spec import NodeOrder
 from ccf_operator.render.pod_additions import add_user_parts, as_manifest
+from ccf_operator.render.proxy_exemption import with_nodes_exempt
 from ccf_operator.render.python_command import python_command
 from ccf_operator.render.scheduling import preference_tolerations, scheduling_terms
 
@@ -34,8 +35,9 @@ TERMINATION_LOG = "/dev/termination-log"
 _HAND_OVER = "kill -TERM 1; sleep 0.5; kill -HUP 1"
 """The preStop command that hands over leadership and then stops CCF.
 
-After the first SIGTERM, another node becomes primary within 0.1 s. Process 1 ignores any further SIGTERM, including the
-kubelet's, and exits on SIGHUP (CCF facts §10, §14.6).
+After the first SIGTERM, another node becomes primary within 0.1 s. SIGHUP then stops CCF of any version, so the pod
+does not wait for its grace period. From 7.0.31, the kubelet's SIGTERM after this hook would also stop it. In earlier
+releases, process 1 ignores a second SIGTERM (CCF facts §10, §14.6).
 """
 
 _ALLOWED_SECURITY_FIELDS = {"seccomp_profile", "app_armor_profile", "supplemental_groups_policy"}
@@ -189,7 +191,8 @@ def ccf_container(order: NodeOrder) -> dict[str, Any]:
     if order.hands_over or (spec.is_confidential and spec.ignore_first_sigterm):
         container["lifecycle"] = {"preStop": {"exec": {"command": ["/bin/sh", "-c", _HAND_OVER]}}}
     if spec.env:
-        container["env"] = [as_manifest(variable) for variable in spec.env]
+        # `attested` replaces this list, because the security policy fixes the variables.
+        container["env"] = with_nodes_exempt([as_manifest(variable) for variable in spec.env], order.node_domains)
     if spec.image_pull_policy is not None:
         container["imagePullPolicy"] = spec.image_pull_policy
     if order.platform.ipv6_first:

@@ -240,6 +240,22 @@ def test_newest_proven_snapshot_is_archived(rig: Rig, is_damaged: bool, seqno: i
     assert [int(name.split("_")[1]) for name in names(rig.root / "standby/gen-0/snapshots")] == [seqno]
 
 
+def test_snapshot_that_a_backup_node_was_still_writing_is_archived_when_it_is_complete(rig: Rig) -> None:
+    generation = with_snapshots(rig.root / "real")
+    snapshot = next(generation.glob("snapshots/snapshot_167_*"))
+    content = snapshot.read_bytes()
+    snapshot.write_bytes(content[: len(content) // 2])
+    found = survey([generation / "ledger"])
+    rig.commit = found.last_signed
+    rig.start("real", service=found.service_key)
+    rig.step()
+    snapshot.write_bytes(content)
+    rig.step(2 * shipping.INDEX_INTERVAL)
+    rig.step(2 * shipping.INDEX_INTERVAL)
+    assert rig.followed() == rig.commit
+    assert list(names(rig.root / "standby/gen-0/snapshots")) == [snapshot.name]
+
+
 def test_handover_ships_through_the_last_signature_and_can_be_repeated(rig: Rig) -> None:
     rig.step()
     rig.write()

@@ -73,7 +73,7 @@ class Archiver:
         self._checked_at = -inf
         self._snapshot_at, self._snapshot_chunks = -inf, 0
         self._snapshot_bytes = 0
-        self._unproven: set[Path] = set()
+        self._unproven: set[tuple[Path, int]] = set()
         self._is_pruned = False
 
     def report(self) -> ArchiveReport:
@@ -193,13 +193,16 @@ class Archiver:
         stored = snapshot_file(Path(indexer.snapshots[0].name)) if indexer.snapshots else None
         allowance = max(waited * SNAPSHOT_RATE, indexer.added_bytes - self._snapshot_bytes)
         for one in complete_snapshots(shipper.ledger.snapshot_directories):
-            if (stored is not None and one.seqno <= stored.seqno) or one.path.stat().st_size > allowance:
+            if stored is not None and one.seqno <= stored.seqno:
                 return
-            if one.seqno > closed or one.seqno not in survey.snapshots or one.path in self._unproven:
+            if (size := one.path.stat().st_size) > allowance:
+                return
+            # A backup node writes a fetched snapshot under its final name, so a file that has grown is read again.
+            if one.seqno > closed or one.seqno not in survey.snapshots or (one.path, size) in self._unproven:
                 continue
             digest = digest_file(one.path)
             if not is_readable_and_proven(one, survey, self._say):
-                self._unproven.add(one.path)
+                self._unproven.add((one.path, size))
                 continue
             self._snapshot_at, self._snapshot_chunks = self._clock(), len(indexer.chunks)
             self._snapshot_bytes = indexer.added_bytes

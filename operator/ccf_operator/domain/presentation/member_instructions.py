@@ -71,15 +71,19 @@ def how_to_open(context: ReadOnlyContext, governance: GovernanceStatus | None, i
         Step(f"To open the service, the members{without_agent} run this command one after another:", open_service),
         Step(f"Members who do not use the plugin propose and vote for {action}."),
     ]
+    # CCF refuses to activate a recovery member during a recovery. The members who are already active open the service.
+    may_activate = context.status.attempt is None
     if governance is None:
-        return [Step("Each member who is not active yet must first acknowledge the state digest:", ack), *propose]
-    inactive, proposal = _listed(governance.members.not_active), opening(governance)
+        first = Step("Each member who is not active yet must first acknowledge the state digest:", ack)
+        return [first, *propose] if may_activate else propose
+    inactive = _listed(governance.members.not_active) if may_activate else ""
+    proposal = opening(governance)
     steps = (
         [Step(f"Each inactive member ({inactive}) must first acknowledge the state digest:", ack)] if inactive else []
     )
     if proposal is None:
         return [*steps, *propose]
-    if not proposal.missing and inactive and context.status.attempt is None:
+    if not proposal.missing and inactive:
         return [
             *steps,
             Step("The proposal needs more votes. These members then check the service and vote with:", open_service),

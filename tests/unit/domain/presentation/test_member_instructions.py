@@ -9,7 +9,7 @@ from ccf_operator.domain.presentation.member_instructions import (
     shares_so_far,
 )
 from ccf_operator.domain.presentation.message import optional
-from support.domain.given import NEW, context, status
+from support.domain.given import NEW, attempt, context, status
 
 NETWORK = context(status(), namespace="prod")
 ID = "3f2a91bc" + "0" * 56
@@ -64,6 +64,13 @@ def test_inactive_members_are_instructed_to_acknowledge_first(wording) -> None:
         < reported.index("kubectl ccf open bank -n prod")
     )
     assert reported == wording
+
+
+def test_nobody_is_instructed_to_acknowledge_during_a_recovery() -> None:
+    """CCF refuses to activate a recovery member then (CCF facts §8.2), and the active members can open the service."""
+    recovering = context(status(attempt=attempt()))
+    for governance in (None, governance_with(late=("carol",)), governance_with(opening("alice"), late=("carol",))):
+        assert "kubectl ccf ack" not in optional(*how_to_open(recovering, governance, "IDENTITY")).next_step
 
 
 def test_vote_instruction_names_only_members_without_a_ballot(wording) -> None:

@@ -165,9 +165,9 @@ e2e: export NETWORK_POLICIES ?= $(if $(filter quick,$(SUITE)),ignored,enforced)
 e2e: $(STAMP) ## Run the scenarios of both suites on real kubelets. SCENARIO=word filters by name. See e2e/README.md for other variables
 	$(SCENARIOS) $(if $(SCENARIO),-k "$(SCENARIO)",-m "$(SELECTION_OR_DEFAULT)" $(SLICING))
 
-e2e-all: $(STAMP) ## Run all scenarios and integration tests on simulated CCF 6.0.28 and 7.0.24. CCF_VERSION=… selects one version
+e2e-all: $(STAMP) ## Run all scenarios and integration tests on simulated CCF 6.0.28 and 7.0.34. CCF_VERSION=… selects one version
 	@$(if $(CCF_IMAGE),,$(INTEGRATION) -m "not runs_ccf" --junitxml=$(RESULTS)/integration-without-ccf.xml || failed=1;) \
-	for version in $(if $(CCF_IMAGE)$(CCF_VERSION),"$(CCF_VERSION)",6.0.28 7.0.24); do \
+	for version in $(if $(CCF_IMAGE)$(CCF_VERSION),"$(CCF_VERSION)",6.0.28 7.0.34); do \
 		echo "CCF $$version"; export CCF_VERSION=$$version; \
 		$(SCENARIOS) --junitxml=$(RESULTS)/e2e-all$${version:+-$$version}.xml || failed=1; \
 		$(if $(CCF_IMAGE),,$(INTEGRATION) -m runs_ccf --junitxml=$(RESULTS)/integration-$$version.xml || failed=1;) \

@@ -14,7 +14,7 @@ metadata:
   name: bank
 spec:
   nodes: 5
-  image: registry.example/ccf-app:7.0.24
+  image: registry.example/ccf-app:7.0.34
   imagePullSecrets: [{name: registry-credentials}]
   command: [/opt/ccf/bin/js_generic]
 

@@ -13,7 +13,7 @@ kind: CCFNetwork
 metadata:
   name: bank
 spec:
-  image: registry.example/ccf-app:7.0.24 # see docs/get-started/build-a-ccf-image.md
+  image: registry.example/ccf-app:7.0.34 # see docs/get-started/build-a-ccf-image.md
   members:
     - name: alice
       certificate: {configMapKeyRef: {name: bank-members, key: alice_cert.pem}}

@@ -14,7 +14,7 @@ from ccf_operator.ccf.versions.capabilities import CAPABILITIES, Evidence
 from ccf_operator.ccf.versions.configuration_keys import CHANGES
 from ccf_operator.ccf.versions.operator_features import PARSED
 from ccf_operator.ccf.versions.releases import ASSUMED, LINES, NEWEST, Releases
-from ccf_operator.ccf.versions.upgrades import UPGRADABLE_SINCE, Refusal
+from ccf_operator.ccf.versions.upgrades import BRIDGE, UPGRADABLE_SINCE, Refusal
 from ccf_operator.domain.nodes.image_probe import ASKED_AGAIN_WITHIN, MOVED_TAG_INTERVAL
 from hack.written_page import write_page
 
@@ -36,8 +36,9 @@ _AFTER_LINES = f"""
 ## Version detection
 
 Before the operator creates a node from a new image, it probes the image for its CCF version. A short-lived pod runs the
-node's command with `--version`, and the operator records the result in `status.images`. If an image does not report its
-version, set `spec.ccfVersion`. If the network has already run an image whose version is unknown, the operator
+node's command with `--version --config FILE`. CCF requires the second option, but does not open the file. The operator
+records the result in `status.images`. If an image does not report its version, set `spec.ccfVersion`. If the network
+has already run an image whose version is unknown, the operator
 configures its nodes for {ASSUMED}. Later 7.0 releases accept that configuration.
 
 `status.ccf.version` is the oldest version that any node runs. If no node reports a version, it is the version of the
@@ -71,13 +72,17 @@ Use CCF {NEWEST}. The operator also runs older releases, but it cannot work arou
 | 7.0.12 | A node skips a snapshot that it cannot read |
 | 7.0.15 | Replication no longer stalls after elections and lost connections |
 | 7.0.19 | A recovered node no longer reuses unfinished ledger files of the previous service |
-| {OLDEST_RECOMMENDED} | **The oldest release that recovers correctly.** A recovered primary no longer signs before \
-its certificate is recorded, and nodes that join from an older snapshot no longer track the former nodes |
+| 7.0.21 | A recovered primary no longer signs before its certificate is recorded, and nodes that join from an older \
+snapshot no longer track the former nodes |
 | 7.0.23 | Snapshots larger than 2 GiB load. Subject names with several parts survive renewal and recovery |
 | 7.0.24 | Nodes no longer abort while backups fetch snapshots, which the operator enables |
+| 7.0.29 | A C++ application that reads the node's configuration in its constructor no longer disables \
+`accepted_endpoints`, which limits the endpoints of each interface |
+| 7.0.31 | A primary that steps down no longer diverges from the service's ledger |
+| {OLDEST_RECOMMENDED} | **The oldest recommended release.** A node that joins a recovering service authenticates its \
+snapshot |
 
-Support for CCF 6.0 ended on {END_OF_SUPPORT[6]}. As far as is known, 6.0 has none of these fixes. CCF promises to load
-snapshots from 6.0 only up to 7.0.24.
+Support for CCF 6.0 ended on {END_OF_SUPPORT[6]}. As far as is known, 6.0 has none of these fixes.
 
 If a node runs 6.0 or a release older than {OLDEST_RECOMMENDED}, the `VersionOutdated` condition is True and
 `kubectl ccf status` shows a warning. The network keeps running, and the warning does not affect `Ready`. During an
@@ -99,17 +104,23 @@ can run together and read each other's ledgers. The operator accepts an older re
 
 You cannot downgrade to an older major version or to an older pre-release build, for which CCF makes no guarantees.
 
-To upgrade from 6.0 to 7.0, follow these steps from CCF's upgrade guide:
+Releases after {BRIDGE} ignore the snapshots of 6.0 and of the pre-releases up to 7.0.0-dev11. An
+[upgrade from 6.0](../operate/upgrade-ccf.md#upgrade-from-ccf-6-to-ccf-7) therefore has these steps. For such a
+pre-release, roll out {BRIDGE} and continue with step 4.
 
 1. Upgrade all nodes to {UPGRADABLE_SINCE[6]} or later.
 2. Create a new snapshot with the governance action `trigger_snapshot`, or wait for the next one. The snapshot is usable
    after the ledger file that contains its digest is closed. A second `trigger_snapshot` closes that file.
-3. Let the 7.0 nodes join. Each starts from that snapshot or a later one. A 7.0 node that copied the entire ledger would
+3. Roll out {BRIDGE}. Each node starts from that snapshot or a later one. A 7.0 node that copied the entire ledger would
    split it into different files than the other nodes.
+4. Roll out {NEWEST}. The rollout waits for a snapshot that was created after the last older node left.
 
-A recovery with a 7.0 image needs no snapshot, because no 6.0 nodes remain. A file-based backup records which versions
-wrote its ledger. For a VolumeSnapshot, or a volume that the operator did not create, the versions are unknown, and the
-operator cannot refuse an image for being too old.
+A recovery with any 7.0 image needs no snapshot and no intermediate release, because no 6.0 nodes remain. This includes
+a restore and the promotion of a standby. The operator gives no node a snapshot that the node would ignore. If there is
+no other snapshot, the candidates replay the whole ledger and the joining nodes copy it, which takes longer.
+
+A file-based backup records which versions wrote its ledger. For a VolumeSnapshot, or a volume that the operator did not
+create, the versions are unknown, and the operator cannot refuse an image for being too old.
 
 The operator refuses an image for the following reasons:
 
@@ -141,8 +152,12 @@ _REFUSALS = {
         "The running release is too old for an upgrade to the next major version.",
         f"Upgrade to {LINES[6].newest} first.",
     ),
+    Refusal.SKIPS_RELEASE: (
+        "The running nodes create snapshots that this release ignores.",
+        f"Upgrade to {BRIDGE} first.",
+    ),
     Refusal.NEEDS_SNAPSHOT: (
-        "Nodes of the next major version must start from a snapshot, and no suitable snapshot exists.",
+        "The new nodes must start from a snapshot, and no suitable snapshot exists.",
         "Trigger two snapshots. The second one closes the ledger file that verifies the first.",
     ),
 }
@@ -155,9 +170,10 @@ hands over to a successor (CCF facts §7.2), so no signal is needed. CCF's `igno
 primary's pod is evicted or deleted before the node is retired. You can [enable it](../operate/drain-nodes.md) with
 `spec.ignoreFirstSigterm`, as `init --unattended` does. It is disabled by default for two reasons:
 
-- When CCF runs as process 1, it then ignores every later SIGTERM, including the kubelet's, and exits on SIGHUP (§10).
-  The image needs a shell to send that signal. Without a shell, each node takes its entire grace period to exit, which
-  delays a recovery. A [drill](../operate/run-a-drill.md) detects this.
+- The first SIGTERM then does not stop a node, and the kubelet sends only one. The pod's `preStop` hook sends further
+  signals, so the image needs a shell. Without a shell, each node takes its entire grace period to exit, which delays
+  a recovery. A [drill](../operate/run-a-drill.md) detects this. From 7.0.31, a second SIGTERM stops a node. Earlier
+  releases ignore every later SIGTERM when they run as process 1, and exit on SIGHUP (§10).
 - A node that has not started consensus yet crashes on the first SIGTERM (§14.6). An example is a joining node that is
   waiting to be trusted.
 

@@ -7,7 +7,7 @@ on:
   workflow_dispatch:
     inputs:
       version:
-        description: The CCF release, such as 7.0.24. The default is that of examples/ccf-image.
+        description: The CCF release, such as 7.0.34. The default is that of examples/ccf-image.
         type: string
 
 permissions:
@@ -61,7 +61,7 @@ jobs:
             exit 1
           fi
           docker build --build-arg "BASE=$BASE" --build-arg "CCF_VERSION=$RELEASE" --tag ccf-app:released examples/ccf-image
-          docker run --rm --read-only ccf-app:released --version | tee --append "$GITHUB_STEP_SUMMARY"
+          docker run --rm --read-only ccf-app:released --version --config unused | tee --append "$GITHUB_STEP_SUMMARY"
           docker save --output "$RUNNER_TEMP/ccf.tar" ccf-app:released
         shell: bash # This sets pipefail.
       - name: Install micromamba, which provides Kubernetes without a build

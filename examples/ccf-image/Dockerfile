@@ -5,7 +5,7 @@
 ARG BASE
 
 FROM ${BASE} AS package
-ARG CCF_VERSION=7.0.24
+ARG CCF_VERSION=7.0.34
 ARG CCF_RELEASES=https://github.com/microsoft/CCF/releases/download
 # The SHA-256 digest of the package. If you set it, the build fails for any other file.
 ARG CCF_SHA256
@@ -25,6 +25,7 @@ RUN gpg --import /etc/pki/rpm-gpg/MICROSOFT-RPM-GPG-KEY \
 # This path is the default of spec.command.
 COPY --from=package /opt/ccf/bin/js_generic /opt/ccf/bin/js_generic
 USER 1000:1000
-# The operator runs the same command. Running it here makes the build fail if a library is missing.
-RUN /opt/ccf/bin/js_generic --version
+# The operator detects the version in the same way. Running it here makes the build fail if a library is missing.
+# CCF requires --config, but does not open the file.
+RUN /opt/ccf/bin/js_generic --version --config unused
 ENTRYPOINT ["/opt/ccf/bin/js_generic"]

@@ -9,7 +9,7 @@ from typing import Any
 
 _CERT = "--cert alice_cert.pem"
 _KEYS = f"{_CERT} --key alice_privk.pem"
-_IMAGE = "--image registry.example/ccf-app:7.0.24"
+_IMAGE = "--image registry.example/ccf-app:7.0.34"
 _URL = "--url https://bank.example.com:8080"
 _KNOWN = "--known-service service_cert.pem"
 _CHANGES = {

@@ -91,6 +91,8 @@ class HistoryPlan:
 
     A separate comparer pod checks the remaining files. If this is None, the candidate checks all files.
     """
+    cose_only: bool = False
+    """Whether the node's CCF version ignores a snapshot with a JSON receipt, so that the node must not be given one."""
 
     def to_json(self) -> dict[str, Any]:
         """Return the settings as they appear in the plan, without default values."""
@@ -107,6 +109,7 @@ class HistoryPlan:
             "snapshotSources": list(self.snapshot_sources) or None,
             "chunkSources": list(self.chunk_sources) or None,
             "compareMs": self.compare_ms,
+            "coseOnly": self.cose_only or None,
         }
         return {key: value for key, value in every.items() if value is not None}
 

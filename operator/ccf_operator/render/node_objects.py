@@ -10,6 +10,7 @@ from typing import Any
 
 from ccf_operator.api.durability import Durability
 from ccf_operator.api.node_status import Command, LedgerHistory, NodeRecord
+from ccf_operator.ccf.versions.upgrades import needs_cose_snapshots
 from ccf_operator.contract import layout
 from ccf_operator.contract.layout import STAGE_FILE
 from ccf_operator.contract.stage_plan import Former, HistoryPlan, StagePlan, dump_plan
@@ -90,6 +91,7 @@ def _history(order: NodeOrder, history: LedgerHistory) -> HistoryPlan:
         snapshot_sources=order.snapshot_sources,
         chunk_sources=order.chunk_sources,
         compare_ms=history.compare_ms,
+        cose_only=needs_cose_snapshots(order.version),
     )
 
 

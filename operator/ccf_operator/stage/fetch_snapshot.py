@@ -12,7 +12,7 @@ from contextlib import closing
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from ccf_operator.ccf.ledger.snapshots import SnapshotFile, is_proven, is_signed_by_service, snapshot_file
+from ccf_operator.ccf.ledger.snapshots import SnapshotFile, is_ignored, is_proven, is_signed_by_service, snapshot_file
 from ccf_operator.runtime.disk_sync import sync_directory
 from ccf_operator.runtime.json_log import Say
 from ccf_operator.stage.node_files import AFTER_OFFER, AMPLE, FileUnavailable, NodeFiles, Offer, Patience, gather_offers
@@ -38,6 +38,8 @@ class SnapshotFetcher:
     say: Say
     patience: Patience = AMPLE
     reading: Reading = field(default_factory=Reading)
+    cose_only: bool = False
+    """Whether only a snapshot with a COSE receipt is suitable."""
 
     def newest_proven(self, survey: Survey, after: int) -> SnapshotFile | None:
         """Download and return the newest available snapshot after seqno `after` that the surveyed ledger verifies.
@@ -98,7 +100,7 @@ class SnapshotFetcher:
             self.reading.expect(offer.size)
             with closing(NodeFiles(offer.source, AFTER_OFFER, endorser)) as node:
                 node.download(offer, partial.path, self.reading)
-            if not holds(partial):
+            if is_ignored(partial, cose_only=self.cose_only) or not holds(partial):
                 self.say("refused", snapshot=offer.name, source=offer.source, why="the snapshot failed verification")
                 return False
             partial.path.rename(wanted.path)

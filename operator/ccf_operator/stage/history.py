@@ -19,7 +19,7 @@ from ccf_operator.contract.layout import generation as directory_name
 from ccf_operator.runtime.disk_sync import sync_directory
 from ccf_operator.runtime.json_log import Say
 from ccf_operator.stage.durable_files import NO_LINKS, copy_file, link_file, make_directory
-lazy from ccf_operator.ccf.ledger.snapshots import SnapshotFile, chunks_up_to, complete_snapshots, is_proven
+lazy from ccf_operator.ccf.ledger.snapshots import SnapshotFile, chunks_up_to, complete_snapshots, is_ignored, is_proven
 lazy from ccf_operator.ccf.ledger.survey import Survey
 
 
@@ -46,16 +46,19 @@ def snapshot_directories(volume: Path, lineage: Iterable[int]) -> list[Path]:
 
 
 def find_starting_point(
-    directories: Sequence[Path], lineage: Lineage, found: Survey, least: int, say: Say
+    directories: Sequence[Path], lineage: Lineage, found: Survey, least: int, say: Say, *, cose_only: bool
 ) -> StartingPoint | None:
     """Return the newest usable snapshot in `directories` with a seqno of at least `least`, or None.
 
     A snapshot is usable if `lineage` has all committed files up to it, and if `found`, the survey of `lineage`,
-    verifies it. The result includes those files. Raises OSError.
+    verifies it. With `cose_only`, it must also have a COSE receipt. The result includes those files. Raises OSError.
     """
     for snapshot in complete_snapshots(directories):
         if snapshot.seqno < least:
             return None
+        if is_ignored(snapshot, cose_only=cose_only):
+            say("refused", snapshot=snapshot.path.name, why="this CCF version ignores snapshots with a JSON receipt")
+            continue
         chunks = chunks_up_to(lineage.committed, snapshot.seqno)
         if chunks is not None and is_readable_and_proven(snapshot, found, say):
             return StartingPoint(snapshot, chunks)

@@ -83,7 +83,8 @@ class HistoryRequest:
     """A joiner's request for the committed files that end after seqno `after`, and a snapshot at or after `least`.
 
     If `before` is not 0, the snapshot must be older than that seqno, because the newer ones failed verification. In a
-    request for chunks only, `evidence` is the seqno of the entry that records the snapshot's digest.
+    request for chunks only, `evidence` is the seqno of the entry that records the snapshot's digest. With `cose_only`,
+    the snapshot must have a COSE receipt.
     """
 
     after: int
@@ -91,6 +92,7 @@ class HistoryRequest:
     before: int = 0
     part: Part = Part.ALL
     evidence: int = 0
+    cose_only: bool = False
 
 
 Receive = Callable[[HistoryRequest, Path], bool]
@@ -126,7 +128,7 @@ def receive_snapshot(generation: Path, plan: StagePlan, say: Say, reading: Readi
         fetched = _fetcher(generation, history, say, reading).newest_signed(service_certificate, least)
         if fetched is not None:
             return fetched.seqno
-    if receive(HistoryRequest(0, least, part=Part.SNAPSHOT), generation):
+    if receive(HistoryRequest(0, least, part=Part.SNAPSHOT, cose_only=history.cose_only), generation):
         match complete_snapshots([generation / SNAPSHOTS]):
             case [snapshot] if snapshot.seqno >= least and is_signed_by_service(snapshot, service_certificate):
                 clear(generation / HISTORY)
@@ -177,7 +179,7 @@ def lay_out_history(
 
 
 def _fetcher(generation: Path, history: HistoryPlan, say: Say, reading: Reading) -> SnapshotFetcher:
-    return SnapshotFetcher(history.snapshot_sources, generation / SNAPSHOTS, say, BRIEF, reading)
+    return SnapshotFetcher(history.snapshot_sources, generation / SNAPSHOTS, say, BRIEF, reading, history.cose_only)
 
 
 def _worth_fetching(history: HistoryPlan, ledger: OwnLedger, own: StartingPoint | None) -> int | None:
@@ -226,7 +228,8 @@ def _own_starting_point(volume: Path, history: HistoryPlan, own: OwnLedger, say:
     if own.survey is None:
         return None
     directories = snapshot_directories(volume, history.lineage)
-    return find_starting_point(directories, Lineage(tuple(own.files), ()), own.survey, history.least_snapshot or 0, say)
+    lineage, least = Lineage(tuple(own.files), ()), history.least_snapshot or 0
+    return find_starting_point(directories, lineage, own.survey, least, say, cose_only=history.cose_only)
 
 
 def _files_of_earlier_joiners(
@@ -300,7 +303,7 @@ def _received(
     snapshot_directory = generation / SNAPSHOTS
     clear(evidence_directory)
     reused_up_to = last_contiguous_seqno(history_directory)
-    request = HistoryRequest(after=reused_up_to, least=least)
+    request = HistoryRequest(after=reused_up_to, least=least, cose_only=history.cose_only)
     verified_seqno = None
     while True:
         with surveying_in_background(generation.parent, history_directory, say):
@@ -309,7 +312,9 @@ def _received(
         lineage = read_lineage([history_directory, evidence_directory])
         survey = survey_and_checkpoint(generation.parent, lineage, say, reading)
         is_target_service = survey.service_key == history.joins
-        start = find_starting_point([snapshot_directory], lineage, survey, least, say) if is_target_service else None
+        start = None
+        if is_target_service:
+            start = find_starting_point([snapshot_directory], lineage, survey, least, say, cose_only=history.cose_only)
         if start is not None:
             keep_files(history_directory, start.chunks)  # The node replicates the entries after the snapshot.
             verified_seqno = start.snapshot.seqno
@@ -328,7 +333,7 @@ def _received(
         clear(history_directory)
         if request.after == 0:
             break  # The sender provided every file, so another request would fail in the same way.
-        request = HistoryRequest(after=0, least=least)
+        request = replace(request, after=0, before=0)
 
     were_reused_files_replaced = reused_up_to > 0 and request.after == 0
     if verified_seqno is None and were_reused_files_replaced:

@@ -172,7 +172,8 @@ def _link_history_and_snapshot(
     link_files(lineage.committed, directory / HISTORY, symlink_or_copy)
     if (least := least_snapshot_to_recover_from(plan.history.least_snapshot, survey)) is None:
         return None
-    start = find_starting_point(snapshot_directories(volume, plan.lineage), lineage, survey, least, say)
+    directories = snapshot_directories(volume, plan.lineage)
+    start = find_starting_point(directories, lineage, survey, least, say, cose_only=plan.history.cose_only)
     return start_from(start.snapshot, directory) if start is not None else None
 
 

@@ -44,7 +44,7 @@ from ccf_operator.stage.listening import listen
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.room import require_room
 from ccf_operator.stage.volume_check import check_volume
-lazy from ccf_operator.ccf.ledger.snapshots import chunks_up_to, complete_snapshots, snapshot_file
+lazy from ccf_operator.ccf.ledger.snapshots import chunks_up_to, complete_snapshots, is_ignored, snapshot_file
 lazy from ccf_operator.stage.ephemeral_certificate import ephemeral_certificate
 
 PATIENCE = 120.0
@@ -92,6 +92,8 @@ def _offer(volume: Path, generation: int, request: HistoryRequest) -> _Offered:
         chunks = chunks_up_to(ledger.committed, snapshot.seqno)
         if snapshot.seqno < request.least:
             break
+        if is_ignored(snapshot, cose_only=request.cose_only):
+            continue
         is_wanted = request.before == 0 or snapshot.seqno < request.before
         if chunks is not None and is_wanted and _is_readable(snapshot.path):
             if request.part is Part.SNAPSHOT:
@@ -153,7 +155,7 @@ def _request(message: dict[str, object]) -> HistoryRequest:
     if (part := message.get("part")) not in list(Part):
         raise TransferFailed(f"The receiver requested an unknown part of the ledger history: {part!r}")
     after, least, before, evidence = (_number(message, key) for key in ("after", "least", "before", "evidence"))
-    return HistoryRequest(after, least, before, Part(str(part)), evidence)
+    return HistoryRequest(after, least, before, Part(str(part)), evidence, cose_only=message.get("cose_only") is True)
 
 
 def _open(

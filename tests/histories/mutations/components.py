@@ -71,7 +71,7 @@ def _owned(*args: Any) -> dict[str, Any]:
 _claim = claim.claim
 
 
-def _start_from_any_snapshot(directories: Any, lineage: Any, *_others: Any) -> StartingPoint | None:
+def _start_from_any_snapshot(directories: Any, lineage: Any, *_others: Any, **_named: Any) -> StartingPoint | None:
     return next((StartingPoint(one, lineage.committed) for one in complete_snapshots(directories)), None)
 
 

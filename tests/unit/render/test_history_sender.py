@@ -2,6 +2,8 @@ from __future__ import annotations
 
 import json
 
+import pytest
+
 from ccf_operator.api.node_status import Backfill, Command, LedgerHistory, Machine, NodeRecord, StopReason
 from ccf_operator.contract.stage_plan import parse_plan
 from ccf_operator.model import labels, names
@@ -64,6 +66,15 @@ def test_stage_plan_of_a_joiner_has_the_token_but_does_not_record_it() -> None:
     assert said == (50, True, (0, 2), "k")
     assert (str(plan.history.until), plan.history.joins, plan.history.token) == ("2.9", "n", "secret")
     assert "secret" not in json.dumps(plan.recorded)
+
+
+@pytest.mark.parametrize("command", [Command.JOIN, Command.RECOVER])
+@pytest.mark.parametrize(("version", "cose_only"), [(None, False), ("7.0.24", False), ("7.0.25", True)])
+def test_plan_excludes_snapshots_that_the_image_ignores(command: Command, version: str | None, cose_only: bool) -> None:
+    node = orders.status(command)
+    node.nodes[0].history, node.nodes[0].image_version = LedgerHistory(least_snapshot=50), version
+    made = order(orders.PLATFORM, orders.NETWORK, orders.spec(), node, orders.INPUTS, orders.NODE)
+    assert parse_plan(config_map(made)["data"]["stage.json"]).history.cose_only is cose_only
 
 
 def test_a_candidate_needs_no_token() -> None:

@@ -45,6 +45,14 @@ def test_no_snapshot_is_used_when_snapshots_are_disabled_or_too_old(tmp_path: Pa
     assert names(tmp_path / "gen-1" / "history") == COMMITTED
 
 
+def test_candidate_that_ignores_json_receipts_gets_the_whole_compared_ledger(tmp_path: Path) -> None:
+    with_snapshots(tmp_path)
+    report = stage_candidate(tmp_path, leastSnapshot=1, compareMs=0, coseOnly=True)
+    assert (report.outcome, report.snapshot, report.survey.deferrable) == (Outcome.STAGED, None, False)
+    assert names(tmp_path / "gen-1" / "snapshots") == set()
+    assert names(tmp_path / "gen-1" / "history") == COMMITTED
+
+
 def test_previous_snapshot_is_used_when_the_newest_is_damaged(tmp_path: Path) -> None:
     old = with_snapshots(tmp_path)
     newest = old / "snapshots" / "snapshot_167_174.committed"

@@ -9,6 +9,7 @@ import socket
 import ssl
 import struct
 import threading
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -107,6 +108,20 @@ def test_local_ledger_that_does_not_match_the_plan_is_not_used(target: Path, his
     report = stage_joiner(target, 1, history)
     assert (report.outcome, report.snapshot) == (Outcome.STAGED, None)
     assert (names(target / "gen-1" / "history"), names(target / "gen-1" / "snapshots")) == (set(), set())
+
+
+@pytest.mark.parametrize("backfill", [False, True])
+@pytest.mark.parametrize(("required", "outcome"), [(False, Outcome.STAGED), (True, Outcome.NO_SNAPSHOT)])
+def test_joiner_that_ignores_json_receipts_takes_none_from_its_volume_or_a_sender(
+    source: Path, target: Path, backfill: bool, required: bool, outcome: Outcome
+) -> None:
+    with_snapshots(target)
+    history = {**OWN_LEDGER, "leastSnapshot": 1, "coseOnly": True, "required": required, "backfill": backfill}
+    certificate = survey(ledger_directories(source, [0])).service_certificate
+    planned = replace(plan(1, "Join", history=history), service_certificate=certificate)
+    report = stage(target, planned, silent, receive=VolumeTransfer(source))
+    assert (report.outcome, report.snapshot) == (outcome, None)
+    assert names(target / "gen-1" / "snapshots") == set()
 
 
 def test_empty_volume_receives_the_snapshot_and_all_earlier_files(source: Path, target: Path) -> None:

@@ -43,11 +43,16 @@ def verify_receipt(receipt: bytes, claims: bytes | None, service: str | None) ->
     it is unknown. If `claims` is None, any digest matches. Returns the TxID of the entry, or raises BadReceipt.
     """
     try:
-        if receipt.startswith(b"{"):
+        if is_json(receipt):
             return _verify_json(json.loads(receipt), claims, service)
         return _verify_cose(receipt, claims, service)
     except (ValueError, KeyError, IndexError, TypeError, AttributeError, RecursionError, BadSignature) as error:
         raise BadReceipt(f"the receipt is invalid: {error!r}") from error
+
+
+def is_json(receipt: bytes) -> bool:
+    """Return whether a receipt has the JSON format, and not the COSE format. Its first byte is enough."""
+    return receipt.startswith(b"{")
 
 
 def proven_transaction(receipt: bytes, service: str) -> TxID:

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from ccf_operator.ccf.ledger.files import SNAPSHOT_NAME, LedgerFile, chain
 from ccf_operator.inputs.limits import SNAPSHOT_RECEIPT
-lazy from ccf_operator.ccf.ledger.receipts import BadReceipt, verify_receipt
+lazy from ccf_operator.ccf.ledger.receipts import BadReceipt, is_json, verify_receipt
 lazy from ccf_operator.ccf.ledger.survey import Survey
 
 _UNFINISHED = re.compile(r"\.?snapshot_\d+_(?P<evidence>\d+)(\.committed\.part)?")
@@ -88,6 +88,27 @@ def is_signed_by_service(snapshot: SnapshotFile, certificate: str) -> bool:
     return _is_valid_receipt(receipt, digest, certificate)
 
 
+def is_ignored(snapshot: SnapshotFile, *, cose_only: bool) -> bool:
+    """Return whether a node would ignore a snapshot. With `cose_only`, its CCF version reads no JSON receipt.
+
+    The file decides, because the versions that wrote a restored or adopted ledger can be unknown. An unreadable file
+    is not reported here, because it fails verification.
+    """
+    if not cose_only:
+        return False
+    try:
+        with snapshot.path.open("rb") as file:
+            file.seek(_HEADER + _state_size(file.read(_HEADER)))
+            return is_json(file.read(1))
+    except OSError:
+        return False
+
+
+def _state_size(header: bytes) -> int:
+    """The upper 48 bits of a snapshot's header hold the size of the state, which the receipt follows."""
+    return int.from_bytes(header, "little") >> 16
+
+
 def _is_valid_receipt(receipt: bytes, digest: bytes, certificate: str | None) -> bool:
     try:
         verify_receipt(receipt, digest, certificate)
@@ -97,13 +118,10 @@ def _is_valid_receipt(receipt: bytes, digest: bytes, certificate: str | None) ->
 
 
 def _read(path: Path) -> tuple[bytes, bytes]:
-    """Return the SHA-256 of a snapshot's header and state, and its receipt. Both are empty if the file is truncated.
-
-    The upper 48 bits of the header hold the size of the state.
-    """
+    """Return the SHA-256 of a snapshot's header and state, and its receipt. Both are empty if the file is truncated."""
     with path.open("rb") as file:
         header = file.read(_HEADER)
-        left = int.from_bytes(header, "little") >> 16
+        left = _state_size(header)
         digest = hashlib.sha256(header)
         while left and (piece := file.read(min(left, _PIECE))):
             digest.update(piece)

@@ -10,18 +10,17 @@ from datetime import date
 from enum import StrEnum
 from typing import Final
 
-from ccf_operator.ccf.versions.releases import NEWEST
-from ccf_operator.ccf.versions.upgrades import refused_candidate
 from ccf_operator.ccf.versions.version import CCFVersion
 
 END_OF_SUPPORT: Final[Mapping[int, date]] = {6: date(2026, 8, 21)}
 """The day on which the CCF project stopped supporting a major version. List only days in the past."""
 
-OLDEST_RECOMMENDED: Final = CCFVersion.parse("7.0.21")
-"""The oldest release that recovers correctly.
+OLDEST_RECOMMENDED: Final = CCFVersion.parse("7.0.32")
+"""The oldest release without a known bug that endangers the ledger or a recovery.
 
-In older releases, a recovered primary can sign before its certificate is recorded (CCF #8597), and a node that joins
-from a snapshot older than the recovery keeps tracking the former nodes (CCF #8596). The operator's nodes join that way.
+In older releases, a node that joins a recovering service does not authenticate its snapshot, and the operator's nodes
+join that way. Before 7.0.31, a primary that steps down can also diverge from the service's ledger. The page of CCF
+versions lists the earlier bugs.
 """
 
 
@@ -42,9 +41,3 @@ def advisory_for(version: CCFVersion) -> Advisory | None:
     if end_of_support(version) is not None:
         return Advisory.OUT_OF_SUPPORT
     return Advisory.KNOWN_RECOVERY_BUGS if version < OLDEST_RECOMMENDED else None
-
-
-def intermediate_release(version: CCFVersion) -> CCFVersion | None:
-    """Return the release that a network must run before it can upgrade to the newest one, if any."""
-    refused = refused_candidate(NEWEST, version)
-    return refused.next.version if refused is not None and refused.next is not None else None

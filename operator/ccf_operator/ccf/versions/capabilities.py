@@ -53,6 +53,7 @@ class Capability(StrEnum):
     FILES_CLEANUP = "FilesCleanup"
     COSE_SNAPSHOT_RECEIPTS = "COSESnapshotReceipts"
     READS_COSE_SNAPSHOT_RECEIPTS = "ReadsCOSESnapshotReceipts"
+    READS_JSON_SNAPSHOT_RECEIPTS = "ReadsJSONSnapshotReceipts"
     SKIPS_UNVERIFIED_SNAPSHOTS = "SkipsUnverifiedSnapshots"
     SKIPS_BROKEN_SNAPSHOTS = "SkipsBrokenSnapshots"
     SNAPSHOTS_OF_EARLIER_SERVICES = "SnapshotsOfEarlierServices"
@@ -255,6 +256,12 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
     ),
     Capability.READS_COSE_SNAPSHOT_RECEIPTS: Row(
         since("6.0.25", "7.0.0-dev12"), "Nodes can start from snapshots with COSE receipts.", "#7711, #7712"
+    ),
+    Capability.READS_JSON_SNAPSHOT_RECEIPTS: Row(
+        since("6.0.0", "7.0.0-dev5", until="7.0.25"),
+        "Nodes can start from snapshots with JSON receipts. Later releases ignore such a snapshot, so the operator "
+        "gives them none.",
+        "#8746",
     ),
     Capability.SKIPS_UNVERIFIED_SNAPSHOTS: Row(
         since("7.0.0-dev11"),

@@ -23,7 +23,7 @@ class Line:
 
 LINES: Final[Mapping[int, Line]] = {
     6: Line(CCFVersion.parse("6.0.0"), CCFVersion.parse("6.0.28")),
-    7: Line(CCFVersion.parse("7.0.0-dev5"), CCFVersion.parse("7.0.24")),
+    7: Line(CCFVersion.parse("7.0.0-dev5"), CCFVersion.parse("7.0.34")),
 }
 """The release line of each known major version."""
 

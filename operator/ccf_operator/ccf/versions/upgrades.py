@@ -4,6 +4,9 @@ All releases of one major version can run together and read each other's ledgers
 compatibility"). A downgrade is therefore possible, but `refused_downgrade` prevents an accidental one. The next major
 version can take over only from late releases of the previous one, through a snapshot that they created (see the same
 policy, and CCF's migration guide from 6 to 7).
+
+Recent releases also ignore snapshots with JSON receipts. A running network that creates those must pass through a
+release that reads both kinds. A recovery need not, because a candidate can replay the whole ledger.
 """
 
 from __future__ import annotations
@@ -24,6 +27,9 @@ UPGRADABLE_SINCE: Final = {6: CCFVersion.parse("6.0.21")}
 ledger into files differently (changelog of 6.0.21; CCF's migration guide from 6 to 7).
 """
 
+BRIDGE: Final = CCFVersion.parse("7.0.24")
+"""The newest release that reads snapshots with JSON receipts. Its own snapshots have COSE receipts."""
+
 
 class Refusal(StrEnum):
     """The reason why the operator does not start nodes from an image."""
@@ -40,8 +46,10 @@ class Refusal(StrEnum):
     """The upgrade skips a major version."""
     TOO_OLD_TO_UPGRADE = "TooOldToUpgrade"
     """The current release is too old to upgrade to the next major version."""
+    SKIPS_RELEASE = "SkipsRelease"
+    """The image ignores the snapshots that the running nodes create, so the upgrade must pass through `BRIDGE`."""
     NEEDS_SNAPSHOT = "NeedsSnapshot"
-    """There is no snapshot that the next major version can start from."""
+    """There is no snapshot that the image can start from."""
 
 
 class Action(StrEnum):
@@ -50,7 +58,7 @@ class Action(StrEnum):
     NAME_VERSION = "NameVersion"
     """Write the image's version in `spec.ccfVersion`."""
     USE_VERSION = "UseVersion"
-    """Use an image of the step's version, or a later one of the same major version."""
+    """Use an image of the step's version."""
     ALLOW_DOWNGRADE = "AllowDowngrade"
     """Use an image as for `UseVersion`, or set `spec.rollout.allowDowngrade`."""
     MAKE_SNAPSHOT = "MakeSnapshot"
@@ -91,20 +99,25 @@ def refused_candidate(image: CCFVersion | None, ledger: CCFVersion) -> Refused |
 
 
 def refused_joiner(
-    image: CCFVersion | None, nodes: Collection[CCFVersion], snapshot: CCFVersion | None
+    image: CCFVersion | None,
+    nodes: Collection[CCFVersion],
+    snapshot: CCFVersion | None,
+    oldest: CCFVersion | None = None,
 ) -> Refused | None:
     """Return why nodes of an image cannot join a network, or None if they can.
 
     `nodes` holds the versions of all running nodes, and must not be empty. `snapshot` is the oldest version that was
-    running when the newest snapshot was created, or None if there is no snapshot.
-
-    A joiner that copies entries from an earlier major version splits them into different files than its peers, so it
-    must start from a snapshot. After the last node of the earlier version leaves, the primary enforces this.
+    running when the newest snapshot was created, or None if there is no snapshot. `oldest` is the oldest version that
+    wrote the ledger, if that is known.
     """
-    refused = _refused(image, nodes)
-    if refused is not None or image is None or min(nodes).major == image.major:
+    refused, running = _refused(image, nodes), min(nodes)
+    if refused is not None or image is None:
         return refused
-    if snapshot is None or not _is_upgradable(snapshot, image):
+    if _ignores_snapshots(image, running):
+        return Refused(Refusal.SKIPS_RELEASE, _use(BRIDGE))
+    if not _needs_snapshot(image, oldest or running, running):
+        return None
+    if snapshot is None or not _can_start_from(image, snapshot):
         return Refused(Refusal.NEEDS_SNAPSHOT, Step(Action.MAKE_SNAPSHOT))
     return None
 
@@ -130,13 +143,25 @@ def least_snapshot(image: CCFVersion, oldest: CCFVersion, running: CCFVersion, r
     `oldest` is the oldest version that wrote the ledger. `running` has been the oldest running version since the seqno
     `running_since`.
 
-    If `running` has the image's major version, the result is 0, and the primary decides which joiners to accept.
-    Otherwise, this is a major upgrade, which needs a snapshot. Any snapshot is usable if `oldest` can upgrade directly
-    to the image. If it cannot, the snapshot must be newer than `running_since`.
+    If the upgrade needs no snapshot, the primary decides which joiners to accept. Otherwise, any snapshot is usable if
+    the image can start from those of `oldest`. If it cannot, the snapshot must be newer than `running_since`.
     """
-    if running.major == image.major:
+    if not _needs_snapshot(image, oldest, running):
         return 0
-    return 1 if _is_upgradable(oldest, image) else running_since + 1
+    return 1 if _can_start_from(image, oldest) else running_since + 1
+
+
+def needs_cose_snapshots(image: CCFVersion) -> bool:
+    """Return whether nodes of an image ignore a snapshot with a JSON receipt."""
+    return not supports(image, Capability.READS_JSON_SNAPSHOT_RECEIPTS)
+
+
+def intermediate_releases(version: CCFVersion) -> list[CCFVersion]:
+    """Return the releases that a network must run, in order, before it can roll out the newest one."""
+    step = _next_upgrade(version)
+    if step is None or step.version is None or step.version == NEWEST:
+        return []
+    return [step.version, *intermediate_releases(step.version)]
 
 
 def mistakes_earlier_service(image: CCFVersion) -> bool:
@@ -184,8 +209,31 @@ def _refused(image: CCFVersion | None, others: Collection[CCFVersion]) -> Refuse
     return None
 
 
+def _needs_snapshot(image: CCFVersion, oldest: CCFVersion, running: CCFVersion) -> bool:
+    """Return whether an upgrade from `running` to `image` must wait for a snapshot that the image can start from.
+
+    A joiner that copies entries from an earlier major version splits them into different files than its peers, so it
+    must start from a snapshot. After the last node of the earlier version leaves, the primary enforces this.
+
+    A running node may also have started from a snapshot of `oldest` that the image ignores. As the primary, it refuses
+    every joiner that has no later snapshot.
+    """
+    if running.major != image.major:
+        return True
+    return _ignores_snapshots(image, oldest) and not _ignores_snapshots(running, oldest)
+
+
+def _can_start_from(image: CCFVersion, writer: CCFVersion) -> bool:
+    """Return whether joiners of `image` can start from a snapshot that `writer` created."""
+    return _is_upgradable(writer, image) and not _ignores_snapshots(image, writer)
+
+
+def _ignores_snapshots(image: CCFVersion, writer: CCFVersion) -> bool:
+    return needs_cose_snapshots(image) and not supports(writer, Capability.COSE_SNAPSHOT_RECEIPTS)
+
+
 def _is_upgradable(version: CCFVersion, image: CCFVersion) -> bool:
-    """Return whether nodes of `image` can use the ledger and snapshots that `version` wrote."""
+    """Return whether nodes of `image` can use the ledger that `version` wrote."""
     first = UPGRADABLE_SINCE.get(version.major)
     return version.major == image.major or (first is not None and first <= version)
 
@@ -196,8 +244,9 @@ def _next_upgrade(version: CCFVersion) -> Step | None:
     if line is None:
         return None
     if following is not None and _is_upgradable(version, following.newest):
-        return _use(following.newest)
-    return _use(line.newest) if version < line.newest else None
+        line = following
+    newest = BRIDGE if _ignores_snapshots(line.newest, version) else line.newest
+    return _use(newest) if version < newest else None
 
 
 def _use(version: CCFVersion) -> Step | None:

@@ -176,7 +176,7 @@ def _is_due_for_rollout(context: ReadOnlyContext, last: ProposedSnapshot | None)
 
 
 def _is_due_again_for_upgrade(context: ReadOnlyContext, primary: str, last: ProposedSnapshot | None) -> bool:
-    """Return whether a major CCF version upgrade needs another snapshot, because the `last` one did not help.
+    """Return whether a CCF upgrade needs another snapshot, because the `last` one did not help.
 
     That is the case if the upgrade still waits although the primary's volume was scrubbed after that snapshot. Either
     its proposal was dropped, or its digest is still in the open ledger chunk. In an idle network, only another snapshot
@@ -194,7 +194,7 @@ def _helps_rollout(context: ReadOnlyContext) -> bool:
 
 
 def _is_awaited_by_upgrade(context: ReadOnlyContext) -> bool:
-    """Return whether a rollout is waiting because nodes of the next major version need a snapshot to start from."""
+    """Return whether a rollout is waiting because nodes of the new CCF version need a snapshot to start from."""
     rollout = context.status.rollout
     refused = joiner_refusal(context) if rollout is not None and rollout.phase is RolloutPhase.WAITING else None
     return refused is not None and refused.why is Refusal.NEEDS_SNAPSHOT

@@ -103,7 +103,7 @@ def _can_target_take_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> 
         return False  # It has no ledger to send, and refuses joiners that start before its snapshot.
     if is_copying_long_ledger(context, target):
         return False  # It buffers in memory the entries that each such joiner has not received yet.
-    # A joiner of the next major version exits if it gets no snapshot.
+    # In some upgrades, a joiner exits if it gets no snapshot.
     return not lacks_snapshot_for_upgrade(context.status, target, wanted.spec)
 
 

@@ -2,7 +2,7 @@
 
 A joiner starts from a snapshot in only four cases: the ledger is long, the primary itself started from a snapshot and
 so refuses joiners that start earlier (CCF facts §14.3), replaying an earlier service can abort the joiner (§14.7), or
-the joiner upgrades the network to the next major CCF version (`ccf/versions/upgrades.py`).
+the joiner upgrades the network to a CCF version that needs a snapshot (`ccf/versions/upgrades.py`).
 """
 
 from __future__ import annotations

@@ -70,7 +70,9 @@ def joiner_refusal(context: ReadOnlyContext) -> Refused | None:
         return None if has_run(context) else refused_first_node(version)
     if running == {version}:
         return None
-    return refused_joiner(version, running, _snapshot_version(context.status)) or _downgrade_refusal(context)
+    written = context.status.service.versions
+    oldest = version_or_none(written.oldest) if written is not None else None
+    return refused_joiner(version, running, _snapshot_version(context.status), oldest) or _downgrade_refusal(context)
 
 
 def _downgrade_refusal(context: ReadOnlyContext) -> Refused | None:

@@ -6,7 +6,6 @@ from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import CCFStatus, NetworkStatus
 from ccf_operator.ccf.versions.releases import NEWEST
 from ccf_operator.ccf.versions.upgrades import Action, Refusal, Refused
-from ccf_operator.ccf.versions.upgrades import Step as UpgradeStep
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.image_versions import record_of
@@ -22,6 +21,7 @@ from ccf_operator.domain.presentation.message import (
     for_person,
 )
 from ccf_operator.domain.rollout.fallback import describe_fallback
+from ccf_operator.domain.volumes.scrub_reasons import is_scrubbed
 
 _REFUSALS = {
     Refusal.UNSUPPORTED_VERSION: "This operator does not support that version.",
@@ -30,6 +30,7 @@ _REFUSALS = {
     Refusal.DOWNGRADE: "That is a downgrade, because a newer release wrote the ledger.",
     Refusal.SKIPS_MAJOR: "An upgrade to that version would skip a major version.",
     Refusal.TOO_OLD_TO_UPGRADE: "The version that the network runs is too old for a direct upgrade to that version.",
+    Refusal.SKIPS_RELEASE: "That version cannot read the snapshots that the running nodes create.",
     Refusal.NEEDS_SNAPSHOT: "That version needs a snapshot written by nodes of the previous version.",
 }
 
@@ -55,7 +56,7 @@ def probing_image(observation: Observation) -> Message:
 
 def image_refused(context: ReadOnlyContext, refused: Refused) -> Message:
     message = Message("The operator cannot start nodes.").with_details(describe_refusal(context, refused))
-    return message.with_advice(for_person(ActionKind.FIX_INPUTS, _step(context, refused.next)))
+    return message.with_advice(for_person(ActionKind.FIX_INPUTS, _step(context, refused)))
 
 
 def image_unusable(context: ReadOnlyContext, failure: str) -> Message:
@@ -73,7 +74,7 @@ def add_image_refusal(context: ReadOnlyContext, message: Message) -> Message:
         return message
     fallback = status.active_fallback
     effect = f"Only nodes with image {fallback.image} can join." if fallback is not None else "No new node can join."
-    advice = for_person(ActionKind.FIX_INPUTS, _step(context, refused.next))
+    advice = for_person(ActionKind.FIX_INPUTS, _step(context, refused))
     return message.with_details(effect, describe_refusal(context, refused)).with_advice(advice)
 
 
@@ -100,7 +101,8 @@ def _is_version_from_spec(context: ReadOnlyContext) -> bool:
     return context.spec.ccf_version is not None and context.spec.image not in context.newest_with_version()
 
 
-def _step(context: ReadOnlyContext, step: UpgradeStep | None) -> Step:
+def _step(context: ReadOnlyContext, refused: Refused) -> Step:
+    step = refused.next
     if step is None:
         return Step("Set spec.image to another image.")
     if step.action is Action.NAME_VERSION:
@@ -108,17 +110,28 @@ def _step(context: ReadOnlyContext, step: UpgradeStep | None) -> Step:
             f"Set spec.ccfVersion to the CCF version in the image. For example, for CCF {NEWEST}, run:",
             offers.change_setting(context, f'{{"spec":{{"ccfVersion":"{NEWEST}"}}}}'),
         )
+    if step.action is Action.MAKE_SNAPSHOT and not is_scrubbed(context.spec.storage):
+        return Step(
+            "The operator finds snapshots only when it scrubs volumes, so set spec.storage.scrubInterval above zero. "
+            "It cannot scrub ReadWriteOncePod volumes. With those, use the previous image, or upgrade through a "
+            "recovery, which causes an outage."
+        )
     if step.action is Action.MAKE_SNAPSHOT:
         return Step(
             "Wait for the next snapshot, or ask the members to propose trigger_snapshot twice, one after the other. "
-            "The second proposal closes the ledger file that proves the first snapshot. An operator member submits "
-            "both automatically. Until then, nodes with the previous image can still join."
+            "The second proposal closes the ledger file that proves the first snapshot. The operator triggers both "
+            "automatically if it has an operator member, or if the nodes accept requests for snapshots. Until then, "
+            "nodes with the previous image can still join."
         )
     may_be_stale = _is_version_from_spec(context)
     use = (
         "If spec.ccfVersion does not match spec.image, correct or remove it. Otherwise, use" if may_be_stale else "Use"
     )
-    text = f"{use} an image with CCF {step.version}, or with a later release of the same major version."
+    is_minimum = refused.why in (Refusal.OLDER_THAN_LEDGER, Refusal.DOWNGRADE)
+    later = ", or with a later release of the same major version" if is_minimum else ""
+    text = f"{use} an image with CCF {step.version}{later}."
+    if refused.why is Refusal.SKIPS_RELEASE:
+        text += " When that rollout is complete, upgrade again."
     if step.action is Action.ALLOW_DOWNGRADE:
         text += " To downgrade on purpose, set spec.rollout.allowDowngrade."
     return Step(text)

@@ -4,13 +4,9 @@ from __future__ import annotations
 
 from enum import StrEnum
 
-from ccf_operator.ccf.versions.advisories import (
-    OLDEST_RECOMMENDED,
-    advisory_for,
-    end_of_support,
-    intermediate_release,
-)
+from ccf_operator.ccf.versions.advisories import OLDEST_RECOMMENDED, advisory_for, end_of_support
 from ccf_operator.ccf.versions.releases import NEWEST, support
+from ccf_operator.ccf.versions.upgrades import intermediate_releases
 from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.domain.presentation.message import (
     ConditionState,
@@ -37,8 +33,7 @@ def summarize_version(version: CCFVersion | None) -> ConditionState:
         problem = f"CCF {version} is out of support and has received no fixes since {ended}."
     else:
         problem = f"CCF {version} has known bugs in disaster recovery. CCF {OLDEST_RECOMMENDED} fixes them."
-    first = intermediate_release(version)
-    path = f"CCF {NEWEST}" if first is None else f"CCF {first} first, and then to CCF {NEWEST}"
+    path = ", then to ".join(f"CCF {release}" for release in (*intermediate_releases(version), NEWEST))
     upgrade = Step(f"This can wait until the service is healthy. Then upgrade spec.image to {path}.")
     message = Message(problem, (upgrade,))
     return ConditionState(True, advisory.value, str(message))

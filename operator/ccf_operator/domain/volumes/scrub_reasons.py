@@ -158,7 +158,7 @@ def _lacks_snapshot(context: ReadOnlyContext, check: LedgerCheck | None) -> bool
 
 
 def lacks_snapshot_for_upgrade(status: NetworkStatus, record: NodeRecord, spec: CCFNetworkSpec) -> bool:
-    """Return whether this node is not known to have the snapshot that joiners need for a major version upgrade.
+    """Return whether this node is not known to have the snapshot that joiners need for a CCF upgrade.
 
     Joiners get that snapshot from the primary. A CCF 6.0 node has only the snapshots that it took while it was the
     primary, so a scrubber must fetch the others to its volume.

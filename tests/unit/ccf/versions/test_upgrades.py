@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from itertools import pairwise
+
 import pytest
 
 from ccf_operator.ccf.versions.upgrades import (
@@ -9,6 +11,7 @@ from ccf_operator.ccf.versions.upgrades import (
     Refusal,
     Refused,
     Step,
+    intermediate_releases,
     least_snapshot,
     refused_candidate,
     refused_downgrade,
@@ -35,6 +38,8 @@ USE = Action.USE_VERSION
         ("7.0.22", "7.0.0-dev5", None),
         ("7.0.23", "7.0.22", None),
         ("7.0.22", "6.0.28", None),
+        ("7.0.34", "6.0.28", None),
+        ("7.0.34", "7.0.0-dev7", None),
         ("6.0.28", "6.0.0", None),
         (None, "7.0.22", refused(Refusal.UNKNOWN_VERSION, Action.NAME_VERSION)),
         ("7.0.21", "7.0.22", None),
@@ -44,8 +49,8 @@ USE = Action.USE_VERSION
         ("7.0.22", "6.0.20", refused(Refusal.TOO_OLD_TO_UPGRADE, USE, "6.0.28")),
         ("6.0.28", "5.0.9", refused(Refusal.TOO_OLD_TO_UPGRADE)),
         ("7.0.22", "5.0.9", refused(Refusal.SKIPS_MAJOR)),
-        ("8.0.0", "7.0.5", refused(Refusal.UNSUPPORTED_VERSION, USE, "7.0.24")),
-        ("8.0.0", "7.0.24", refused(Refusal.UNSUPPORTED_VERSION)),
+        ("8.0.0", "7.0.5", refused(Refusal.UNSUPPORTED_VERSION, USE, "7.0.34")),
+        ("8.0.0", "7.0.34", refused(Refusal.UNSUPPORTED_VERSION)),
         ("8.0.0", "6.0.28", refused(Refusal.UNSUPPORTED_VERSION, USE, "7.0.24")),
         ("8.0.0", "6.0.3", refused(Refusal.UNSUPPORTED_VERSION, USE, "6.0.28")),
     ],
@@ -57,6 +62,7 @@ def test_candidate_version_must_be_compatible_with_the_ledger(
 
 
 NEEDS_SNAPSHOT = refused(Refusal.NEEDS_SNAPSHOT, Action.MAKE_SNAPSHOT)
+SKIPS_RELEASE = refused(Refusal.SKIPS_RELEASE, USE, "7.0.24")
 
 
 @pytest.mark.parametrize(
@@ -70,6 +76,12 @@ NEEDS_SNAPSHOT = refused(Refusal.NEEDS_SNAPSHOT, Action.MAKE_SNAPSHOT)
         ("7.0.22", ["6.0.28"], None, NEEDS_SNAPSHOT),
         ("7.0.22", ["6.0.28"], "6.0.20", NEEDS_SNAPSHOT),
         ("7.0.22", ["7.0.5"], None, None),
+        ("7.0.24", ["6.0.28"], "6.0.28", None),
+        ("7.0.25", ["6.0.28"], "6.0.28", SKIPS_RELEASE),
+        ("7.0.34", ["6.0.28", "7.0.24"], "7.0.24", SKIPS_RELEASE),
+        ("7.0.34", ["7.0.0-dev11"], None, SKIPS_RELEASE),
+        ("7.0.34", ["7.0.0-dev12"], None, None),
+        ("7.0.34", ["6.0.20"], "6.0.20", refused(Refusal.TOO_OLD_TO_UPGRADE, USE, "6.0.28")),
         ("7.0.5", ["7.0.22", "7.0.5"], None, None),
         ("7.0.0-rc1", ["7.0.22"], None, refused(Refusal.OLDER_THAN_LEDGER, USE, "7.0.22")),
         ("6.0.28", ["6.0.28", "7.0.22"], "6.0.28", refused(Refusal.OLDER_THAN_LEDGER, USE, "7.0.22")),
@@ -122,12 +134,35 @@ def test_major_upgrade_requires_a_snapshot_from_a_compatible_version(
     assert least_snapshot(*parsed, running_since=500) == least
 
 
-def test_suggested_upgrade_steps_lead_from_the_oldest_release_to_the_newest() -> None:
-    at, wanted, passed = CCFVersion.parse("6.0.0"), CCFVersion.parse("7.0.24"), []
-    while (refusal := refused_candidate(wanted, at)) is not None:
-        assert refusal.next is not None
-        assert refusal.next.version is not None
-        assert refused_candidate(refusal.next.version, at) is None
-        at = refusal.next.version
-        passed.append(str(at))
-    assert passed == ["6.0.28"]
+@pytest.mark.parametrize(
+    ("image", "oldest", "running", "least"),
+    [
+        pytest.param("7.0.34", "6.0.28", "7.0.24", 501, id="after CCF 6"),
+        pytest.param("7.0.25", "7.0.0-dev11", "7.0.24", 501, id="after a pre-release"),
+        pytest.param("7.0.34", "7.0.0-dev12", "7.0.24", 0, id="every snapshot has a COSE receipt"),
+        pytest.param("7.0.24", "6.0.28", "7.0.24", 0, id="the image reads JSON receipts"),
+        pytest.param("7.0.34", "6.0.28", "7.0.25", 0, id="no running node started from a JSON receipt"),
+    ],
+)
+def test_release_that_ignores_json_receipts_requires_a_later_snapshot(
+    image: str, oldest: str, running: str, least: int
+) -> None:
+    parsed = CCFVersion.parse(image), CCFVersion.parse(oldest), CCFVersion.parse(running)
+    assert least_snapshot(*parsed, running_since=500) == least
+
+
+@pytest.mark.parametrize(
+    ("start", "expected"),
+    [
+        ("6.0.0", ["6.0.28", "7.0.24"]),
+        ("6.0.21", ["7.0.24"]),
+        ("7.0.0-dev11", ["7.0.24"]),
+        ("7.0.0-dev12", []),
+        ("7.0.24", []),
+        ("7.0.34", []),
+    ],
+)
+def test_suggested_releases_lead_to_the_newest_without_a_refusal(start: str, expected: list[str]) -> None:
+    assert [str(one) for one in intermediate_releases(CCFVersion.parse(start))] == expected
+    for running, image in pairwise(map(CCFVersion.parse, (start, *expected, "7.0.34"))):
+        assert refused_joiner(image, [running], snapshot=running) is None

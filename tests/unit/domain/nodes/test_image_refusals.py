@@ -98,6 +98,12 @@ def test_candidate_requires_a_version_that_is_compatible_with_the_ledger(
         ("7.0.2", ["6.0.28"], versions("6.0.21", "6.0.28"), 5, None),
         ("7.0.2", ["6.0.28"], versions("6.0.2", "6.0.28", since=9), 9, Refusal.NEEDS_SNAPSHOT),
         ("7.0.2", ["6.0.28"], versions("6.0.2", "6.0.28", since=9), 10, None),
+        ("7.0.34", ["6.0.28"], versions("6.0.28", "6.0.28"), 5, Refusal.SKIPS_RELEASE),
+        ("7.0.34", ["7.0.24"], versions("6.0.28", "7.0.24", since=9), None, Refusal.NEEDS_SNAPSHOT),
+        ("7.0.34", ["7.0.24"], versions("6.0.28", "7.0.24", since=9), 9, Refusal.NEEDS_SNAPSHOT),
+        ("7.0.34", ["7.0.24"], versions("6.0.28", "7.0.24", since=9), 10, None),
+        ("7.0.34", ["7.0.24"], versions("7.0.24", "7.0.24"), None, None),
+        ("7.0.34", ["7.0.32"], versions("6.0.28", "7.0.32", since=9), None, None),
     ],
 )
 def test_joiner_requires_a_version_that_is_compatible_with_the_nodes_and_the_ledger(

@@ -23,8 +23,8 @@ def conditions_running(*versions: str) -> dict[str, Condition]:
         ("6.0.0", "True", "OutOfSupport"),
         ("6.0.28", "True", "OutOfSupport"),
         ("7.0.0-dev7", "True", "KnownRecoveryBugs"),
-        ("7.0.20", "True", "KnownRecoveryBugs"),
-        ("7.0.21", "False", "Supported"),
+        ("7.0.31", "True", "KnownRecoveryBugs"),
+        ("7.0.32", "False", "Supported"),
         ("7.1.0", "False", "Supported"),
     ],
 )
@@ -41,7 +41,7 @@ def test_a_version_that_the_operator_does_not_run_is_unknown(version: str | None
 
 @pytest.mark.parametrize("version", ["6.0.28", "7.0.20"])
 def test_the_warning_changes_no_other_condition(version: str) -> None:
-    outdated, current = conditions_running(*[version] * 3), conditions_running(*["7.0.24"] * 3)
+    outdated, current = conditions_running(*[version] * 3), conditions_running(*["7.0.34"] * 3)
     assert outdated.pop("VersionOutdated") != current.pop("VersionOutdated")
     assert outdated == current
 

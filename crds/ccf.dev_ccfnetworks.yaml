@@ -5662,6 +5662,7 @@ spec:
                   refused:
                     type: string
                     enum:
+                    - HostData
                     - UvmEndorsement
                     - Measurement
                     - Tcb

@@ -205,7 +205,7 @@ async def test_the_operator_reads_why_a_joiner_was_refused(processes: Processes,
 
     ended = await processes.run_until_exit("--config", str(processes.write(config)), CCF_SIM_HOST_DATA="ab" * 32)
 
-    assert (ended.code, refused_attestation(failure_in(ended.stderr))) == (code, RefusedAttestation.OTHER)
+    assert (ended.code, refused_attestation(failure_in(ended.stderr))) == (code, RefusedAttestation.HOST_DATA)
 
 
 async def test_recover_aborts_without_the_previous_identity(processes: Processes) -> None:

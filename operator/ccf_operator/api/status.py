@@ -117,8 +117,9 @@ class AttestedCode(StatusModel):
 
 
 class RefusedAttestation(OpenEnum):
-    """The part of a joining node's attestation that the members have not allowed. OTHER is usually the host data."""
+    """The part of a joining node's attestation that the service refused. OTHER is an unknown or invalid one."""
 
+    HOST_DATA = "HostData"
     UVM_ENDORSEMENT = "UvmEndorsement"
     MEASUREMENT = "Measurement"
     TCB = "Tcb"
@@ -138,7 +139,7 @@ class JoinFailures(StatusModel):
     refused: RefusedAttestation | None = Field(
         default=None,
         description="Part of the node's attestation that the members have not allowed, if that caused the failure. "
-        "Other usually means the host data.",
+        "Other means that the operator does not know the part, or that the attestation is invalid.",
     )
     attested: AttestedCode | None = Field(
         default=None,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Set
+from collections.abc import Iterable, Set
 from dataclasses import dataclass, field
 from itertools import takewhile, zip_longest
 
@@ -13,12 +13,26 @@ from ccf_operator.api.status import RefusedAttestation
 _CODE_NOT_ALLOWED = re.compile(r"InvalidQuote|Join request to \S+ returned HTTP status 401")
 """What a joiner prints if the members have not allowed its code (CCF facts §7.1).
 
-The newest source repeats only the status code when the node exits, so the line with `InvalidQuote` can be cut off.
+CCF 7 repeats only the status code when the node exits, so the line with `InvalidQuote` can be cut off.
 `/node/join` answers 401 only for an attestation that it rejects.
 """
 
 _TCB_NOT_ALLOWED = re.compile("Quote CPUID is unknown|Quote TCB version is too low|Unknown quote verification error")
-"""The newest source names the cause with status 401. 7.0.0-dev7 answers 500 for both, and the joiner keeps retrying."""
+"""Releases name the cause with status 401. 7.0.0-dev7 answers 500 for both, and the joiner keeps retrying."""
+
+_REFUSALS = {
+    RefusedAttestation.HOST_DATA: re.compile("Quote host data is not authorised"),
+    RefusedAttestation.MEASUREMENT: re.compile("Quote does not contain known enclave measurement"),
+    RefusedAttestation.UVM_ENDORSEMENT: re.compile("UVM endorsements are not authorised"),
+    RefusedAttestation.TCB: _TCB_NOT_ALLOWED,
+}
+"""The refusals that the members can end by allowing a value. CCF's other texts mean that the attestation is invalid."""
+
+_CERTIFICATE_REJECTED = re.compile(r"TLS certificate trust check failed: .*\(60\)|invalid cert on handshake")
+"""What a joiner prints if it rejects the certificate of its target, with libcurl (from 7.0.8) and without it."""
+
+_UNREADABLE_FILE = re.compile(r"(Fatal error: )?Could not (open|read) file .+")
+"""What CCF writes to standard error before it exits with 255 (`ds/files.h`). It has no other use for that code."""
 
 _WRITE_FAILED = re.compile(
     r"No space left on device|Disk quota exceeded|Failed to write to file|Failed to (write|flush) entry to ledger"
@@ -37,8 +51,21 @@ _ASKED_TO_ABORT = "AdminMessage::fatal_error_msg"
 _NOISE = re.compile(rf"{_ASKED_TO_ABORT}|instance of 'std::exception'|what\(\): +std::exception$")
 """The uninformative lines that follow the reason when a node tells its host to abort."""
 
-_STANDARD_ERROR = re.compile(r"terminate called |Could not (open|read) file |.* task failed with ")
-"""The first words that the C++ runtime and CCF (`ds/files.h`, and failed tasks from 7.0.24) write to stderr."""
+_STANDARD_ERROR = re.compile(r"terminate called |Fatal error: |Could not (open|read) file |.* task failed with ")
+"""The first words that the C++ runtime and CCF write to standard error."""
+
+_REPEATED = re.compile(r"(?:Fatal error|Exception in ccf::run): (?P<start>.+)")
+"""The lines in which an exiting node can repeat a logged failure, or the start of one."""
+
+_TASK_FAILED = re.compile(r".* task failed with ")
+_TASK_SUMMARY = re.compile(r"Fatal error: Task failed with an ")
+
+_CAUSES = {
+    _TASK_SUMMARY: _TASK_FAILED,
+    re.compile(r"Join request to \S+ returned HTTP status "): re.compile(r"Join request to \S+ returned \d+ Bad "),
+    re.compile(r"; see stdout logs for details"): re.compile(r"Error starting node: |Exception in ccf::run: "),
+}
+"""The summaries with which CCF 7 exits, and for each the start of the earlier record that has the cause."""
 
 _CLOSING = re.compile(r"[}\]]$|-----END ")
 """The last line of a JSON or PEM block. A node logs its configuration, environment and certificates this way."""
@@ -54,21 +81,41 @@ class Record:
 
 
 def failure_in(output: str) -> str:
-    """Return the logged failures followed by the standard error lines, so that the reason comes last.
+    """Return the logged failures and the standard error lines, ordered so that the reason comes last.
 
     `output` holds both streams as the kubelet reports them, and can start in the middle of a record. If it contains no
     failures and no standard error lines, return all of it.
     """
     records = _records(output)
     failed = {record.text.partition("\n")[0] for record in records if record.level in _FAILURES}
-    failures, errors = list[str](), list[str]()
+    failures, errors = list[list[str]](), list[str]()
     for record, after in zip_longest(records, records[1:]):
         own = _continuation_lines(record, after, failed)
         errors += record.following[len(own) :]
         if record.level in _FAILURES:
-            failures += [*record.text.splitlines(), *own]
-    lines = (*(line for line in failures if line not in errors), *errors)
-    return "\n".join(line for line in lines if not _NOISE.search(line) and not _STACK_TRACE.match(line)) or output
+            failures.append([*record.text.splitlines(), *own])
+    logged = (_without_noise(line for line in lines if line not in errors) for lines in failures)
+    messages = [*logged, *(_without_noise([line]) for line in errors)]
+    return "\n".join(_with_causes_last([message for message in messages if message])) or output
+
+
+def _without_noise(lines: Iterable[str]) -> str:
+    return "\n".join(line for line in lines if not _NOISE.search(line) and not _STACK_TRACE.match(line))
+
+
+def _with_causes_last(messages: list[str]) -> list[str]:
+    """Drop each summary whose cause is among the messages, and move that cause to the end, which the status keeps."""
+    causes = {message: cause for message in messages if (cause := _cause_of(message, messages)) is not None}
+    others = [message for message in messages if message not in causes and message not in causes.values()]
+    return [*others, *dict.fromkeys(causes.values())]
+
+
+def _cause_of(message: str, messages: list[str]) -> str | None:
+    """Return the last of the messages that `message` only summarizes or repeats, or None."""
+    starts = [cause for summary, cause in _CAUSES.items() if summary.search(message)]
+    if (repeated := _REPEATED.fullmatch(message)) is not None:
+        starts.append(re.compile(re.escape(repeated["start"])))
+    return next((one for one in reversed(messages) if any(start.match(one) for start in starts)), None)
 
 
 def _records(output: str) -> list[Record]:
@@ -100,17 +147,23 @@ def _continuation_lines(record: Record, after: Record | None, failed: Set[str]) 
 
 
 def refused_attestation(output: str) -> RefusedAttestation | None:
-    """Return which part of a joiner's attestation the service rejected, based on the end of the joiner's log.
+    """Return which part of a joiner's attestation the service rejected, based on a part of the joiner's log.
 
-    Return None if the joiner exited for another reason.
+    Return OTHER if that part names nothing that the members can allow, and None if it shows no such refusal.
     """
     if _CODE_NOT_ALLOWED.search(output) is None:
         return None
-    if is_tcb_refused(output):
-        return RefusedAttestation.TCB
-    if "uvm" in output.lower():
-        return RefusedAttestation.UVM_ENDORSEMENT
-    return RefusedAttestation.MEASUREMENT if "measurement" in output.lower() else RefusedAttestation.OTHER
+    return next((part for part, text in _REFUSALS.items() if text.search(output)), RefusedAttestation.OTHER)
+
+
+def is_certificate_rejected(output: str) -> bool:
+    """Return whether a joiner rejected its target's certificate. A wrong clock and a wrong certificate look alike."""
+    return _CERTIFICATE_REJECTED.search(output) is not None
+
+
+def ends_with_unreadable_file(failure: str) -> bool:
+    """Return whether a result of `failure_in` ends with CCF's report of a file that it cannot read."""
+    return _UNREADABLE_FILE.fullmatch(failure.rstrip().rpartition("\n")[2]) is not None
 
 
 def is_tcb_refused(output: str) -> bool:

@@ -70,7 +70,7 @@ def test_failure_summary_ends_with_the_cause(output: tuple[str, ...], failure: t
 @pytest.mark.parametrize(
     ("said", "refused"),
     [
-        (REFUSED, RefusedAttestation.OTHER),
+        (REFUSED, RefusedAttestation.HOST_DATA),
         ("InvalidQuote: Quote does not contain known enclave measurement", RefusedAttestation.MEASUREMENT),
         ("InvalidQuote: UVM endorsements are not authorised", RefusedAttestation.UVM_ENDORSEMENT),
         ("Exception in ccf::run: Join request to bank-0:8444 returned HTTP status 401", RefusedAttestation.OTHER),

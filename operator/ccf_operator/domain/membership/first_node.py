@@ -14,7 +14,7 @@ from ccf_operator.domain.nodes.image_refusals import may_start_first_node
 from ccf_operator.domain.nodes.machines import is_machine_available
 from ccf_operator.domain.nodes.outdated_pods import has_outdated_spec, is_claim_unbound
 from ccf_operator.domain.nodes.pod_progress import has_waited_too_long, may_have_started
-from ccf_operator.domain.nodes.termination import describe_ccf_failure, may_have_run_unseen
+from ccf_operator.domain.nodes.termination import AMBIGUOUS_EXIT_CODE, describe_ccf_failure, may_have_run_unseen
 from ccf_operator.domain.placement.host_wait import SCHEDULER_WAIT
 from ccf_operator.domain.spec_digests import first_node_digest, storage_digest
 
@@ -57,7 +57,8 @@ def may_have_served(first: NodeRecord) -> bool:
         return False
     if first.ended.evidence is TerminationEvidence.NEVER_STARTED:
         return may_have_run_unseen(first.ended)
-    return describe_ccf_failure(first.ended) is None
+    # Only text distinguishes CCF's own exit with this code from a power cut, and a second service must not rest on it.
+    return first.ended.exit_code == AMBIGUOUS_EXIT_CODE or describe_ccf_failure(first.ended) is None
 
 
 def replaceable_first_node(context: ReadOnlyContext) -> NodeRecord | None:

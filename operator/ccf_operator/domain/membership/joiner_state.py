@@ -14,7 +14,7 @@ from ccf_operator.api.node_status import Ended, NeverRan, NodeRecord, PodState, 
 from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.status import JoinFailures, NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
-from ccf_operator.ccf.failure_log import refused_attestation
+from ccf_operator.ccf.failure_log import is_certificate_rejected, refused_attestation
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.known_to_primary import is_rolled_back
@@ -52,6 +52,7 @@ from ccf_operator.domain.placement.host_wait import longest_wait, wait_with_volu
 from ccf_operator.domain.quorum.eviction_protection import runs_in_pending_pod
 from ccf_operator.domain.quorum.node_verdict import has_all_nodes, is_working
 from ccf_operator.domain.quorum.service import ServiceView, is_pending
+from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.volumes.attachment import awaits_reboot
 from ccf_operator.domain.volumes.reuse import volumes_to_choose_from
 
@@ -463,20 +464,31 @@ def _time_unscheduled(context: ReadOnlyContext, record: NodeRecord) -> timedelta
     return context.now - max(record.planned_at, created_at, *freed_at)
 
 
+def _describe_rejected_certificate(record: NodeRecord) -> str:
+    host = f"Kubernetes node {record.machine.name}" if record.machine is not None else "its Kubernetes node"
+    return (
+        "It rejected the TLS certificate of the node that it joins through. A wrong clock has this effect, so check "
+        f"the clock of {host}. If the clock is correct, check whether that certificate or the service certificate "
+        "has expired, and whether a proxy intercepts the connection."
+    )
+
+
 def count_failure(failures: JoinFailures | None, record: NodeRecord, why: str, now: datetime) -> JoinFailures:
     """Return the record of consecutive join failures with the same pod spec, including this failure."""
     at = record.ended.at if record.ended is not None else now
     same_spec = failures is not None and failures.spec_digest in (None, record.spec_digest)
     ccf_failure = describe_ccf_failure(record.ended) if record.ended is not None else None
+    output = (record.ended.message or "") if record.ended is not None and ccf_failure is not None else ""
+    hint = _describe_rejected_certificate(record) if is_certificate_rejected(output) else None
     earlier = failures if same_spec else None
     is_unscheduled = record.state is PodState.UNSCHEDULED and (earlier is None or earlier.unscheduled)
     return JoinFailures(
         count=earlier.count + 1 if earlier is not None else 1,
         last_at=at,
-        message=f"Node {record.name} failed to join. {why}",
+        message=join_sentences(f"Node {record.name} failed to join.", why, hint),
         node=record.name,
         said=ccf_failure,
-        refused=refused_attestation(ccf_failure or ""),
+        refused=refused_attestation(output),
         attested=earlier.attested if earlier is not None else None,
         out_of_memory=record.ended is not None and record.ended.out_of_memory,
         full_volume=record.volume if record.ended is not None and found_no_room(record.ended) else None,

@@ -13,7 +13,7 @@ from dataclasses import replace
 from datetime import datetime
 
 from ccf_operator.api.node_status import Ended, Machine, NeverRan, NodeRecord, StopReason, TerminationEvidence
-from ccf_operator.ccf.failure_log import failure_in
+from ccf_operator.ccf.failure_log import ends_with_unreadable_file, failure_in
 from ccf_operator.contract.stage_report import ExitCode, parse_report
 from ccf_operator.domain.nodes.pod_progress import UNTIL_IT_RUNS
 from ccf_operator.domain.observation import FINAL_PHASES, MachineView, PodView, Terminated
@@ -360,8 +360,18 @@ def _machine_is_gone(
     return None
 
 
-_EXTERNAL_STOP_EXIT_CODES = frozenset({0, 130, 137, 143, 255})
+AMBIGUOUS_EXIT_CODE = 255
+"""CCF exits with this code if it cannot read a file. Container runtimes also report it after a reboot."""
+
+_EXTERNAL_STOP_EXIT_CODES = frozenset({0, 130, 137, 143, AMBIGUOUS_EXIT_CODE})
 """The exit codes of a node that was stopped, was killed or went down with its Kubernetes node (CCF facts §10)."""
+
+
+def _was_stopped_externally(ended: Ended) -> bool:
+    if ended.exit_code == AMBIGUOUS_EXIT_CODE and ended.reason not in _NOT_SEEN_BY_THE_RUNTIME:
+        # Some runtimes report the reason Error after a reboot too, so only CCF's last line tells the two apart.
+        return not ends_with_unreadable_file(ended.message or "")
+    return ended.exit_code in _EXTERNAL_STOP_EXIT_CODES
 
 
 def describe_last_message(message: str | None) -> str:
@@ -382,6 +392,6 @@ def describe_ccf_failure(ended: Ended) -> str | None:
     Return None if the process was stopped externally, or if its exit code is unknown.
     """
     seen = ended.evidence is TerminationEvidence.CONTAINER_TERMINATED and ended.exit_code is not None
-    if not seen or ended.exit_code in _EXTERNAL_STOP_EXIT_CODES:
+    if not seen or _was_stopped_externally(ended):
         return None
     return f"CCF exited with code {ended.exit_code}{describe_last_message(ended.message) or '.'}"

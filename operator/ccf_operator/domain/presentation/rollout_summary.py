@@ -64,7 +64,8 @@ def advise_on_rollout(context: ReadOnlyContext) -> Message | None:
         return _advise_on_pending_pod(context, rollout)
     is_refused = awaits_permission(context.status.join_failures, context.spec) or awaits_host_data(context)
     if rollout.phase is RolloutPhase.WAITING and is_refused:
-        if not awaits_host_data(context) and (advice := advise_on_refused_processor(context)) is not None:
+        advice = advise_on_refused_processor(context) or _advise_on_unknown_refusal(context)
+        if advice is not None and not awaits_host_data(context):
             return advice
         instructions, action = _action_that_allows(context)
         text = f"The members must allow the code in image {rollout.to.image}. {instructions}"
@@ -92,6 +93,20 @@ def add_stopped_rollout(context: ReadOnlyContext, message: Message) -> Message:
     return message.followed_by(optional(Step(text, offers.rollout(context, "resume"))))
 
 
+def _advise_on_unknown_refusal(context: ReadOnlyContext) -> Message | None:
+    """Return the advice for a refused attestation that names nothing for the members to allow, or else None."""
+    failures = context.status.join_failures
+    if failures is None or failures.refused is not RefusedAttestation.OTHER:
+        return None
+    text = (
+        "The operator does not know of a value that the members could allow. Read CCF's reason in "
+        "status.joinFailures.said. If it has only status 401, set spec.logLevel to Info. If CCF could not verify the "
+        "attestation, the primary's log says why. Correct the spec, or revert its last change. The operator retries "
+        "automatically."
+    )
+    return for_person(ActionKind.END_ROLLOUT, Step(text))
+
+
 def _action_that_allows(context: ReadOnlyContext) -> tuple[str, Action | None]:
     """Return the instructions for allowing the code that CCF refused in a joiner, and the governance action for that.
 
@@ -108,6 +123,8 @@ def _action_that_allows(context: ReadOnlyContext) -> tuple[str, Action | None]:
     allow: Callable[[str], Action]
     if refused is RefusedAttestation.UVM_ENDORSEMENT:
         return "Propose and vote for add_snp_uvm_endorsement with the did, feed and svn of the utility VM.", None
+    if refused is RefusedAttestation.MEASUREMENT and measurement is None and is_virtual(spec):
+        return "Propose and vote for add_virtual_measurement with the measurement of the virtual platform.", None
     if refused is RefusedAttestation.MEASUREMENT:
         action = "add_snp_measurement with measurement set to the launch measurement of the utility VM"
         value, allow = measurement, add_snp_measurement

@@ -13,7 +13,7 @@ from pathlib import PurePosixPath
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import AttestedCode, JoinFailures, RefusedAttestation
 from ccf_operator.ccf.attestation_log import attested_in
-from ccf_operator.ccf.failure_log import is_tcb_refused
+from ccf_operator.ccf.failure_log import is_tcb_refused, refused_attestation
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import ProbeImage
 from ccf_operator.domain.rollout.failures import awaits_permission
@@ -41,15 +41,19 @@ def application_file(spec: CCFNetworkSpec) -> str | None:
 
 
 def with_attested_code(context: ReadOnlyContext) -> JoinFailures | None:
-    """Return the recorded join failures, with the code that the last joiner attested once its log has been read."""
+    """Return the recorded join failures, with what the last joiner attested and why it was refused, from its log."""
     failures = context.status.join_failures
     record = context.status.node(failures.node or "") if failures is not None else None
     log = context.observation.probes.get(record.pod_uid or "") if record is not None else None
-    if failures is None or log is None or (found := attested_in(log.text or "")) is None:
+    if failures is None or log is None or log.text is None:
         return failures
-    # The termination message can lack the line that names the cause.
-    refused = RefusedAttestation.TCB if is_tcb_refused(log.text or "") else failures.refused
-    return failures.model_copy(update={"attested": AttestedCode(**asdict(found)), "refused": refused})
+    if failures.refused is RefusedAttestation.OTHER:  # The termination message can lack the line that names the cause.
+        failures = failures.model_copy(update={"refused": refused_attestation(log.text) or failures.refused})
+    elif is_tcb_refused(log.text):  # Such a joiner of 7.0.0-dev7 does not exit.
+        failures = failures.model_copy(update={"refused": RefusedAttestation.TCB})
+    if (found := attested_in(log.text)) is None:
+        return failures
+    return failures.model_copy(update={"attested": AttestedCode(**asdict(found))})
 
 
 def host_data_probe(context: ReadOnlyContext) -> ProbeImage | None:

@@ -529,6 +529,8 @@ def _progress(
     if awaits_permission(refusal := context.status.join_failures, context.spec):
         if refusal is not None and refusal.refused is RefusedAttestation.TCB:
             return RolloutPhase.WAITING, "The members must allow the CPU model and firmware of the new nodes."
+        if refusal is not None and refusal.refused is RefusedAttestation.OTHER:
+            return RolloutPhase.WAITING, "The service refuses the attestation of the new nodes."
         return RolloutPhase.WAITING, f"The members must allow the code in image {rollout.to.image}."
     if changes.replacement.failed is None and (first := _blocker(context, observed)) is not None:
         return first

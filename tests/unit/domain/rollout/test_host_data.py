@@ -77,9 +77,32 @@ def test_suggested_proposal_contains_the_value_that_the_refused_node_logged(
 
 
 def test_refused_processor_is_found_in_the_log_if_the_termination_message_omits_it() -> None:
-    ctx = refused("", ProbeOutput(f"{line()}\nQuote CPUID is unknown"))
+    ctx = refused("", ProbeOutput(f"{line()}\nInvalidQuote: Quote CPUID is unknown"))
     ctx.status.join_failures = with_attested_code(ctx)
     assert CPUID in advice(ctx)[0]
+
+
+@pytest.mark.parametrize(
+    ("logged", "action"),
+    [
+        ("Quote does not contain known enclave measurement", "add_snp_measurement"),
+        ("UVM endorsements are not authorised", "add_snp_uvm_endorsement"),
+        ("Quote host data is not authorised", "add_snp_host_data"),
+    ],
+)
+def test_cause_of_a_refusal_is_taken_from_the_log_if_the_termination_message_omits_it(logged, action):
+    ctx = refused("", ProbeOutput(f"InvalidQuote: {logged}"))
+    ctx.status.join_failures = with_attested_code(ctx)
+    assert action in advice(ctx)[0]
+
+
+@pytest.mark.parametrize("why", ["", "Quote could not be verified"])
+def test_no_proposal_is_advised_for_an_unknown_or_invalid_attestation(why):
+    ctx = refused(why, ProbeOutput(line()))
+    ctx.status.join_failures = with_attested_code(ctx)
+    words, command = advice(ctx)
+    assert "add_" not in words
+    assert command is None
 
 
 def test_advice_names_only_the_action_if_the_log_is_unreadable() -> None:

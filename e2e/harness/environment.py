@@ -23,6 +23,7 @@ from e2e.harness.faults import CLUSTER, ExistingCluster, LocalCluster
 from e2e.harness.kubectl import Kubectl, KubectlFailed
 from e2e.harness.network import Setting
 from e2e.harness.operator import Operator
+from simulator.versions import DEFAULT
 
 ROOT = Path(__file__).parents[2]
 CHART = ROOT / "charts" / "ccf-operator"
@@ -177,6 +178,11 @@ def simulator_image(version: str | None = None) -> str:
     if not version:
         return _image(SIMULATOR_IMAGE, dockerfile)
     return _image(f"{SIMULATOR_IMAGE.partition(':')[0]}:{version}", dockerfile, f"CCF_VERSION={version}")
+
+
+def selected_ccf_version() -> str:
+    """Return the CCF version of the scenarios' image. Operators up to 0.10.0 need it in `spec.ccfVersion`."""
+    return os.environ.get("CCF_VERSION") or str(DEFAULT)
 
 
 def install_checkout(environment: Environment, checkout: Path, tag: str = "earlier") -> None:

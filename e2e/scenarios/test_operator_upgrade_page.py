@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from e2e.harness.documentation_reader import open_terminal
-from e2e.harness.environment import Environment, install, install_checkout, simulator_image
+from e2e.harness.environment import Environment, install, install_checkout, selected_ccf_version, simulator_image
 from e2e.harness.faults import LocalCluster
 from e2e.harness.network import Network, Setting
 from support.docs.pages import ROOT, Reading
@@ -40,6 +40,7 @@ UPGRADE_PAGES = {
     "349473bb": "operate/upgrade-the-operator.md",
     "db79448a": "operate/upgrade-the-operator.md",
     "4b484d2e": "operate/upgrade-the-operator.md",
+    "5e7f8d92": "operate/upgrade-the-operator.md",
 }
 """The older releases, and the page on which each documents the upgrade of the operator."""
 
@@ -59,27 +60,33 @@ def terminal(environment: Environment, setting: Setting, tmp_path: Path) -> Iter
 
 @pytest.mark.alone
 def test_upgrade_from_the_latest_release_restarts_no_node_and_continues_a_recovery(
-    network: NewNetwork, environment: Environment, terminal: Terminal, tmp_path: Path
+    network: NewNetwork, environment: Environment, terminal: Terminal, tmp_path: Path, measured
 ) -> None:
     page = Reading("operate/upgrade-the-operator.md", __file__)
     named = os.environ.get("EARLIER_OPERATOR")
     checkout = Path(named) if named else unpack(LATEST_RELEASE, tmp_path)
     spec = OLD_RELEASE_SPEC if named else {}
-    bank = network(spec=spec, **harness_options(checkout))
-    recovering = network(name="mill", nodes=1, spec=spec, **harness_options(checkout))
+    with_version = {**spec, "ccfVersion": selected_ccf_version()}
+    bank = network(spec=with_version, **harness_options(checkout))
+    recovering = network(name="mill", nodes=1, spec=with_version, **harness_options(checkout))
+    without_version = network(name="shop", nodes=1, spec=spec, **harness_options(checkout))
     try:
         install_checkout(environment, checkout)
         recovering.create()
+        without_version.create()
         bank.open_with_writer()
         recovering.open().write()
         recovering.kill(*recovering.trusted())
         recovering.approve_if_required()  # A single node of some CCF versions can report a commit before it writes it.
         chosen = recovering.wait_for_winner()
         pods = bank.uids()
+        before = without_version.wait_for_phase("Blocked", "AwaitingOpen")  # Release 0.10.0 refuses a released CCF 7.
+        measured("a network without spec.ccfVersion, before the upgrade", before["reason"])
 
         assert bank.name in terminal.follow(page.section("Upgrade the release"), within=300)
         page.finish()
-        accept_unenforced_policy(bank, recovering)
+        accept_unenforced_policy(bank, recovering, without_version)
+        without_version.wait_for_phase("AwaitingOpen")
 
         [attempt] = recovering.let_members_recover()["history"]
         assert (attempt["number"], attempt["winnerVolume"]) == (chosen["number"], chosen["winner"]["volume"])

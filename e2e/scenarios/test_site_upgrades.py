@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from e2e.harness.environment import build_checkout
+from e2e.harness.environment import build_checkout, selected_ccf_version
 from e2e.harness.shared_bucket import WRITE
 from e2e.harness.site_pairs import fail_over, open_by_members, open_pair, switch_over
 from e2e.harness.waiting import eventually
@@ -18,6 +18,7 @@ def test_released_sites_can_fail_over_after_each_upgrade(environment, operator, 
     released = build_checkout(environment, unpack(LATEST_RELEASE, tmp_path))
     operator.scale(0)
     for site in sites:
+        site.network.spec["ccfVersion"] = selected_ccf_version()
         released.install_own_operator(site.network.kubectl.namespace)
     east, west = sites
     open_pair(east, west)

@@ -9,7 +9,7 @@ import pytest
 
 from support.docs.pages import ROOT
 
-LATEST_RELEASE = "5e7f8d92"
+LATEST_RELEASE = "75ddacb7"
 
 
 def unpack(release: str, directory: Path, *paths: str) -> Path:

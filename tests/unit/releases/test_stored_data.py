@@ -67,7 +67,9 @@ def test_the_same_settings_have_the_same_revision_so_no_node_is_replaced(release
 @pytest.mark.parametrize("is_periodic", [False, True])
 @pytest.mark.parametrize("release", WITH_REVISIONS)
 def test_default_durability_keeps_the_revision_that_the_release_ran(release, is_periodic) -> None:
-    stored = read(release, "status/running.json") | {"periodicByDefault": is_periodic or None}
+    stored = read(release, "status/running.json")
+    if is_periodic:  # This is how releases before 0.9.0 stored it.
+        stored |= {"periodicByDefault": True, "defaultDurability": None}
     current = stored["currentRevision"]
     wanted = with_default_durability(
         with_settings(spec(), current["settings"]), status_of({"metadata": {}, "status": stored})

@@ -99,13 +99,13 @@ spec:
                 - rule: self.matches(r'^\S+$')
                   message: Use an image reference without spaces, such as registry.example/ccf-app:7.0.0.
               ccfVersion:
-                description: CCF version in the image, such as 7.0.22. Set it only if the image does not report its version.
+                description: CCF version in the image, such as 7.0.34. Set it only if the image does not report its version.
                   The operator writes the node configuration for this version.
                 type: string
                 maxLength: 32
                 x-kubernetes-validations:
                 - rule: self.matches(r'^[0-9]{1,4}\.[0-9]{1,4}\.[0-9]{1,4}(-(dev|rc)[0-9]{1,4})?$')
-                  message: Use a CCF release number, such as 7.0.22 or 7.0.0-rc1.
+                  message: Use a CCF release number, such as 7.0.34 or 7.0.0-rc1.
               imagePullPolicy:
                 description: Pull policy of the CCF image. If absent, the Kubernetes default applies.
                 type: string
@@ -2591,7 +2591,8 @@ spec:
                 - rule: self.matches(r'^([0-9]+(h|ms|m|s))+$')
                   message: Use a number with the unit h, m, s or ms, such as 30s, 10m or 500ms.
               clientConnectionTimeout:
-                description: Timeout for opening a connection to another node. CCF's default is 2 seconds.
+                description: Timeout for connections to other nodes. In recent CCF releases, it limits how long sent data
+                  can stay unacknowledged. It must be at least 1ms. CCF's default is 2 seconds.
                 type: string
                 maxLength: 32
                 x-kubernetes-validations:
@@ -6765,6 +6766,12 @@ spec:
           message: extraInterfaces has a pattern in acceptedEndpoints that CCF cannot use. Escape the braces of a path parameter,
             as in /app/accounts/\{id\}. Put a hyphen last in a set, as in [\w.-]. Do not repeat ^ or $. Do not use \A, \z,
             \p, \Q, [:word:], octal escapes or ranges beyond ASCII. An existing network can keep its current value.
+        - rule: has(self.status) || !has(self.spec.clientConnectionTimeout) || self.spec.clientConnectionTimeout.matches('[1-9]')
+          message: clientConnectionTimeout must be at least 1ms. Use a value such as 2s, or remove the field.
+        - rule: '!has(self.spec.clientConnectionTimeout) || self.spec.clientConnectionTimeout.matches(''[1-9]'') || (has(oldSelf.spec.clientConnectionTimeout)
+            && self.spec.clientConnectionTimeout == oldSelf.spec.clientConnectionTimeout)'
+          message: clientConnectionTimeout must be at least 1ms. Use a value such as 2s, or remove the field. An existing
+            network can keep its current value.
         - rule: has(self.status) || !has(self.spec.serviceSubjectName) || has(self.spec.restore) || (has(self.spec.standby)
             && self.spec.standby) || (self.spec.serviceSubjectName.matches('^CN=[ -*.0-~-]{1,64}(,[ -*.0-~-]+)*$') && !(self.spec.serviceSubjectName.contains(',')
             && has(self.spec.ccfVersion) && self.spec.ccfVersion.matches('^([0-6][.]|7[.]0[.](1?[0-9]|2[0-2])(-|$))')))

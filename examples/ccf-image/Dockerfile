@@ -20,7 +20,7 @@ RUN curl --fail --location --output /tmp/ccf.rpm \
 FROM ${BASE}
 # The libraries that CCF applications need at run time. CCF uses ca-certificates to fetch SEV-SNP endorsements.
 RUN gpg --import /etc/pki/rpm-gpg/MICROSOFT-RPM-GPG-KEY \
-    && tdnf -y install ca-certificates curl libcxxabi libstdc++ libuv nghttp2 openssl \
+    && tdnf -y install ca-certificates curl libstdc++ libuv nghttp2 openssl \
     && tdnf clean all
 # This path is the default of spec.command.
 COPY --from=package /opt/ccf/bin/js_generic /opt/ccf/bin/js_generic

@@ -388,6 +388,13 @@ def test_subject_must_survive_a_renewal(control_plane, subject, fields, is_accep
     assert (done.returncode == 0, "could not renew" in done.stderr) == (is_accepted, not is_accepted), done.stderr
 
 
+@pytest.mark.parametrize(("timeout", "is_accepted"), [("0s", False), ("0m00ms", False), ("1ms", True), ("1m0s", True)])
+def test_connection_timeout_must_not_be_zero(control_plane, timeout, is_accepted):
+    manifest = minimal(clientConnectionTimeout=timeout)
+    done = control_plane.kubectl("create", "--dry-run=server", "-f", "-", stdin=json.dumps(manifest))
+    assert (done.returncode == 0, "at least 1ms" in done.stderr) == (is_accepted, not is_accepted), done.stderr
+
+
 def test_new_values_are_checked_on_update(control_plane: ControlPlane, namespace: str) -> None:
     names = ["dNSName:*.bank.example", "iPAddress:192.0.2.7", "iPAddress:2001:db8::7", "iPAddress:0::ffff:192.0.2.7"]
     code, output = _apply(control_plane, namespace, minimal(certificates={"subjectAltNames": names}))
@@ -397,6 +404,8 @@ def test_new_values_are_checked_on_update(control_plane: ControlPlane, namespace
     _set_service_status(control_plane, namespace)
     _, output = _apply(control_plane, namespace, minimal(certificates={"subjectAltNames": ["iPAddress:bank"]}))
     assert message_of("", "n in oldSelf") in output
+    _, output = _apply(control_plane, namespace, minimal(clientConnectionTimeout="0s"))
+    assert message_of("", "== oldSelf.spec.clientConnectionTimeout") in output
 
 
 def test_existing_network_stays_writable_with_values_that_new_rules_reject(
@@ -421,6 +430,7 @@ def test_existing_network_stays_writable_with_values_that_new_rules_reject(
         return {"extraInterfaces": [{"name": "debug", "port": 9000, "acceptedEndpoints": patterns}]}
 
     network["spec"] |= accepting("/app/{id}", "/app/{key}") | {"serviceSubjectName": "CN=Bank Zürich"}
+    network["spec"] |= {"clientConnectionTimeout": "0s"}
 
     def kubectl(*arguments: str, manifest: dict[str, Any] | None = None) -> None:
         done = control_plane.kubectl(*arguments, "--namespace", namespace, stdin=json.dumps(manifest))

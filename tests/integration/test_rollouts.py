@@ -19,7 +19,9 @@ from simulator.versions import Build
 from support.consortium.members import generate_operator_member
 from support.required_actions import required
 
-LAST_OF_6, NEWEST_OF_7 = (f"registry.example/ccf-simulator:{version}" for version in ("6.0.28", "7.0.24"))
+LAST_OF_6, BRIDGE, NEWEST_OF_7 = (
+    f"registry.example/ccf-simulator:{version}" for version in ("6.0.28", "7.0.24", "7.0.34")
+)
 MEMBER = {"operatorMember": {"secretRef": {"name": SECRET}}}
 
 
@@ -73,7 +75,7 @@ async def test_rollout_waits_until_the_members_allow_the_new_code(governed: Worl
     await world.api.patch(world.path, {"spec": {"image": NEWEST_OF_7}})
     await world.watch.until("members are asked", lambda s: required(s.status) == "AllowCode")
     await world.watch.until(
-        "with its value", lambda s: host_data(Build.of("7.0.24")) in (required(s.status, "command") or "")
+        "with its value", lambda s: host_data(Build.of("7.0.34")) in (required(s.status, "command") or "")
     )
     assert "add_virtual_host_data" in required(world.watch.status, "command")
     await world.consortium.allow_code(world.node(first["name"]), world.certificate(), NEWEST_OF_7)
@@ -94,14 +96,18 @@ async def test_network_is_upgraded_from_6_0_to_7_0_and_then_recovered(governed: 
     await world.write()
 
     [first, *_] = world.watch.nodes(serving=True)
-    await world.consortium.allow_code(world.node(first["name"]), world.certificate(), NEWEST_OF_7)
-    await world.api.patch(world.path, {"spec": {"image": NEWEST_OF_7}})
-    await world.watch.until("it begins though nobody writes", lambda s: s.nodes(image=NEWEST_OF_7), within=2 * PATIENCE)
-    await replace_all(world, NEWEST_OF_7)
-    nodes, versions = world.watch.nodes(serving=True), world.watch.status["service"]["versions"]
-    assert {one["ccfVersion"] for one in nodes} == {"ccf-7.0.24"}
-    assert all(one["history"]["required"] for one in nodes), "none has copied what 6.0 has written"
-    assert (versions["oldest"], versions["running"]) == ("6.0.28", "7.0.24")
+    for image in (BRIDGE, NEWEST_OF_7):
+        await world.consortium.allow_code(world.node(first["name"]), world.certificate(), image)
+    for image, version in ((BRIDGE, "7.0.24"), (NEWEST_OF_7, "7.0.34")):
+        await world.api.patch(world.path, {"spec": {"image": image}})
+        await world.watch.until(
+            "it begins though nobody writes", lambda s, image=image: s.nodes(image=image), within=2 * PATIENCE
+        )
+        await replace_all(world, image)
+        nodes, versions = world.watch.nodes(serving=True), world.watch.status["service"]["versions"]
+        assert {one["ccfVersion"] for one in nodes} == {f"ccf-{version}"}
+        assert all(one["history"]["required"] for one in nodes), "none has copied what 6.0 has written"
+        assert (versions["oldest"], versions["running"]) == ("6.0.28", version)
 
     world.kubelet.kill(*world.majority())
     await world.recovered()

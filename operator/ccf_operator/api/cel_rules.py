@@ -77,6 +77,9 @@ _IPV6_SHORT = f"({_GROUP}(:{_GROUP}){{0,6}})?::(({_GROUP}:){{0,6}}({_GROUP}|{_IP
 _USABLE_NAME = f"n.matches('^(dNSName:[-A-Za-z0-9_.*]+|iPAddress:({_IPV4}|{_IPV6_FULL}|{_IPV6_SHORT}))$')"
 _NAMES = "spec.certificates.subjectAltNames"
 _USABLE_SIZE = "!isQuantity(self.spec.storage.size) || !quantity(self.spec.storage.size).isLessThan(quantity('1Mi'))"
+_TIMEOUT = "spec.clientConnectionTimeout"
+_USABLE_TIMEOUT = f"!has(self.{_TIMEOUT}) || self.{_TIMEOUT}.matches('[1-9]')"
+"""The smallest unit of a duration is a millisecond, so any digit other than zero gives at least 1ms."""
 _SUBJECT = "spec.serviceSubjectName"
 _SUBJECT_CHARACTER = "[ -*.0-~-]"
 _NAMES_OLDER_VERSION = (
@@ -388,6 +391,11 @@ RULES: dict[str, tuple[Rule, ...]] = {
             f"extraInterfaces has a pattern in acceptedEndpoints that CCF cannot use. {endpoint_patterns.FIX}",
         ),
         *_for_new_values(
+            _USABLE_TIMEOUT,
+            f"{_USABLE_TIMEOUT} || (has(oldSelf.{_TIMEOUT}) && self.{_TIMEOUT} == oldSelf.{_TIMEOUT})",
+            "clientConnectionTimeout must be at least 1ms. Use a value such as 2s, or remove the field.",
+        ),
+        *_for_new_values(
             _USABLE_SUBJECT,
             f"{_USABLE_SUBJECT} || (has(oldSelf.{_SUBJECT}) && self.{_SUBJECT} == oldSelf.{_SUBJECT})",
             "CCF could not renew or recover a service with this serviceSubjectName. Use a name such as CN=Bank, with "
@@ -644,7 +652,7 @@ PATTERNS: dict[str, str] = {
     pod_settings.SELINUX_LEVEL_PATTERN: "Use an SELinux level, such as s0:c123,c456.",
     pod_additions.VARIABLE_NAME_PATTERN: "Use letters, digits, '_', '-' and '.'. Do not start the name with a digit.",
     spec.TX_ID_PATTERN: "Use a TxID in the form view.seqno, such as 2.345.",
-    spec.CCF_VERSION_PATTERN: "Use a CCF release number, such as 7.0.22 or 7.0.0-rc1.",
+    spec.CCF_VERSION_PATTERN: "Use a CCF release number, such as 7.0.34 or 7.0.0-rc1.",
     confidential.HOST_DATA_PATTERN: "Use a SHA-256 digest of 64 lower-case hexadecimal digits.",
     spec.DNS_SUFFIX_PATTERN: "Use a lower-case DNS name without a leading or trailing dot, such as ccf.internal.",
     exposure.IPV4_RANGE_PATTERN: "Use an IPv4 range in CIDR notation, such as 192.0.2.0/24 or 192.0.2.7/32.",

@@ -18,7 +18,8 @@ HTTP: Final = f"{INTERFACE}.http_configuration"
 
 OWNED: Final[Mapping[str, str]] = {
     "network": "The operator assigns the names and ports that nodes use. Use `clientInterface` and `extraInterfaces`.",
-    "network.node_to_node_tls_interface": "No CCF release uses this setting yet.",
+    "network.node_to_node_tls_interface": "TLS between nodes is optional from CCF 7.0.31, and the operator leaves it "
+    "disabled. It never falls back to the other transport, and it needs another port.",
     "network.acme": "CCF 7 removed ACME. Use an ingress instead.",
     f"{INTERFACE}.endorsement.acme_configuration": "CCF 7 removed ACME. Use an ingress instead.",
     HTTP: "This is an HTTP/2 setting, and the interfaces use HTTP/1.1.",

@@ -535,7 +535,7 @@ class CCFNetworkSpec(ApiModel):
     )
     ccf_version: Annotated[str, StringConstraints(pattern=CCF_VERSION_PATTERN, max_length=32)] | None = Field(
         default=None,
-        description="CCF version in the image, such as 7.0.22. Set it only if the image does not report its version. "
+        description="CCF version in the image, such as 7.0.34. Set it only if the image does not report its version. "
         "The operator writes the node configuration for this version.",
     )
     image_pull_policy: Literal["Always", "IfNotPresent", "Never"] | None = Field(
@@ -725,7 +725,8 @@ class CCFNetworkSpec(ApiModel):
     )
     client_connection_timeout: Duration | None = Field(
         default=None,
-        description="Timeout for opening a connection to another node. CCF's default is 2 seconds.",
+        description="Timeout for connections to other nodes. In recent CCF releases, it limits how long sent data "
+        "can stay unacknowledged. It must be at least 1ms. CCF's default is 2 seconds.",
     )
     tick_interval: Duration | None = Field(
         default=None, description="Interval at which a node checks its timers. CCF's default is 10 milliseconds."

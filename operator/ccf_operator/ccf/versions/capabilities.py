@@ -67,6 +67,7 @@ class Capability(StrEnum):
     JOIN_CHECKS_HOST_NAME = "JoinChecksHostName"
     PENDING_NODES_EXPIRE = "PendingNodesExpire"
 
+    ZERO_CONNECTION_TIMEOUT_REFUSED = "ZeroConnectionTimeoutRefused"
     CHECK_QUORUM_EVERYWHERE = "CheckQuorumEverywhere"
     PRE_VOTE = "PreVote"
     HANDOVER_ON_STOP = "HandoverOnStop"
@@ -326,6 +327,12 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
         "#8173",
     ),
     # Consensus.
+    Capability.ZERO_CONNECTION_TIMEOUT_REFUSED: Row(
+        since("7.0.31"),
+        "A node does not start if `clientConnectionTimeout` is zero. The operator creates no such node, and reports "
+        "the field instead.",
+        "`src/host/run.cpp`",
+    ),
     Capability.CHECK_QUORUM_EVERYWHERE: Row(
         since("6.0.17", "7.0.0-dev5"),
         "A primary steps down if it cannot reach a majority in any one of the active configurations. Earlier "

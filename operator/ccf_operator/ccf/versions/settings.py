@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from datetime import timedelta
 from enum import StrEnum
 from typing import Any, Final
 
@@ -97,6 +98,8 @@ class Objection(StrEnum):
     """The version does not know the key."""
     LARGER_THAN_MESSAGES = "LargerThanMessages"
     """A transaction must fit in a message between CCF's threads. Otherwise, nodes do not start."""
+    ZERO = "Zero"
+    """Nodes do not start if the duration is zero. The CRDs of earlier operator releases accepted that value."""
 
 
 @dataclass(frozen=True)
@@ -116,6 +119,8 @@ class UnsupportedSetting:
             overhead = _read_overhead(self.version)
             rule = f"be at least {overhead} bytes less than" if overhead else "not exceed"
             return f"spec.{self.field} must {rule} spec.memory.maxMsgSize. Lower the first value or raise the second."
+        if self.objection is Objection.ZERO:
+            return f"CCF {self.version} requires spec.{self.field} to be at least 1ms. Raise or remove the field."
         if self.since is None:
             return f"CCF {self.version} does not support spec.{self.field}. Remove the field."
         known = f"requires CCF {self.since} or later, but the image contains {self.version}"
@@ -142,7 +147,7 @@ def unsupported_settings(spec: CCFNetworkSpec, version: CCFVersion) -> tuple[Uns
         for key, field in fields
         if field not in _DONE_BY_OPERATOR and version not in releases_of(key) and _is_given(given, field)
     )
-    return (*unknown, *_too_large(spec, version))
+    return (*unknown, *_too_large(spec, version), *_zero_timeout(spec, version))
 
 
 def version_problem(spec: CCFNetworkSpec, version: CCFVersion | None) -> str | None:
@@ -161,6 +166,13 @@ def _too_large(spec: CCFNetworkSpec, version: CCFVersion) -> tuple[UnsupportedSe
     if fits or not supports(version, Capability.TRANSACTION_SIZE_LIMIT):
         return ()
     return (UnsupportedSetting("ledger.maxTransactionSize", version, Objection.LARGER_THAN_MESSAGES),)
+
+
+def _zero_timeout(spec: CCFNetworkSpec, version: CCFVersion) -> tuple[UnsupportedSetting, ...]:
+    is_zero = spec.client_connection_timeout == timedelta(0)
+    if is_zero and supports(version, Capability.ZERO_CONNECTION_TIMEOUT_REFUSED):
+        return (UnsupportedSetting("clientConnectionTimeout", version, Objection.ZERO),)
+    return ()
 
 
 def _read_overhead(version: CCFVersion) -> int:

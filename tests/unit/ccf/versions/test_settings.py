@@ -66,6 +66,17 @@ def test_max_transaction_size_must_fit_the_max_message_size(
     assert objections == ([] if fits else [Objection.LARGER_THAN_MESSAGES])
 
 
+@pytest.mark.parametrize(
+    ("timeout", "version", "expected"),
+    [("0s", "7.0.30", []), ("0s", "7.0.31", [Objection.ZERO]), ("1ms", "7.0.31", []), (None, "7.0.31", [])],
+)
+def test_stored_connection_timeout_of_zero_is_refused_only_by_recent_releases(
+    timeout: str | None, version: str, expected: list[Objection]
+) -> None:
+    found = unsupported_settings(spec(clientConnectionTimeout=timeout), CCFVersion.parse(version))
+    assert [one.objection for one in found] == expected
+
+
 def test_unsupported_setting_message_names_the_field_and_both_versions(wording) -> None:
     [setting] = unsupported_settings(spec(ledger={"maxTransactionSize": "1MB"}), CCFVersion.parse("7.0.5"))
     for fact in ("spec.ledger.maxTransactionSize", "7.0.13", "7.0.5"):

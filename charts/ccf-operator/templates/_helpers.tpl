@@ -174,8 +174,8 @@ resourceRules:
 - apiGroups: [""]
   resources: [pods]
   verbs: [get, list, watch, create, patch, delete]
-# The operator reads pod logs to get the CCF version of an image (`--version`), and the attestation of a joining node
-# that the service rejected. Neither is available elsewhere.
+# The operator reads pod logs to get the CCF version of an image, the attestation of a joining node that the service
+# rejected, and the cause of an abort. None of them is available elsewhere.
 - apiGroups: [""]
   resources: [pods/log]
   verbs: [get]

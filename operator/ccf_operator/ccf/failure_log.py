@@ -34,11 +34,14 @@ _CERTIFICATE_REJECTED = re.compile(r"TLS certificate trust check failed: .*\(60\
 _UNREADABLE_FILE = re.compile(r"(Fatal error: )?Could not (open|read) file .+")
 """What CCF writes to standard error before it exits with 255 (`ds/files.h`). It has no other use for that code."""
 
+_OUT_OF_SPACE = re.compile("No space left on device|Disk quota exceeded")
+_DISK_ERROR = re.compile("Input/output error|Read-only file system")
+
 _WRITE_FAILED = re.compile(
-    r"No space left on device|Disk quota exceeded|Failed to write to file|Failed to (write|flush) entry to ledger"
+    r"Failed to write to file|Failed to (write|flush) (entry|positions table( offset)?) to ledger"
     r"|Exception while processing message <(::consensus::ledger_append|ccf::node_outbound)\b"
 )
-"""What CCF prints when a write fails. Before 7.0.19, it names only the message that its host was processing."""
+"""What CCF prints when a write fails, often without the errno. Before 7.0.19, it names only its host's message."""
 
 _STACK_TRACE = re.compile(r"\s+#\d+: |Stack trace:$|No throw-point stack trace available$")
 """The lines that follow the reason when a task fails. They would push the reason out of the status message."""
@@ -171,12 +174,41 @@ def is_tcb_refused(output: str) -> bool:
     return _TCB_NOT_ALLOWED.search(output) is not None
 
 
-def suggests_full_disk(output: str) -> bool:
-    """Return whether a node's last messages report a failed write (CCF facts §14.6).
+def is_out_of_space(output: str) -> bool:
+    """Return whether a node's last messages name a lack of disk space as the cause."""
+    return _OUT_OF_SPACE.search(output) is not None
 
-    Use this only to word a message. The text changes between releases, and a failing disk produces it too.
+
+def is_disk_error(output: str) -> bool:
+    """Return whether a node's last messages name a failed or read-only disk as the cause."""
+    return _DISK_ERROR.search(output) is not None
+
+
+def suggests_full_disk(output: str) -> bool:
+    """Return whether a node's last messages report a failed write that a full disk can explain (CCF facts §14.6).
+
+    Unless `is_out_of_space` holds, this is only a hint, because a failing disk produces the same text.
     """
-    return _WRITE_FAILED.search(output) is not None
+    return is_out_of_space(output) or (_WRITE_FAILED.search(output) is not None and not is_disk_error(output))
+
+
+def lacks_task_failure(output: str) -> bool:
+    """Return whether a node aborted because a task failed, and the output begins after the record that says why.
+
+    CCF logs that record, and then needs a second or more for the stack trace, while its other threads keep logging.
+    The frames depend on the build, so they are no evidence of the cause.
+    """
+    has_failed = _TASK_SUMMARY.search(output) is not None or "Stack trace:" in output
+    return has_failed and not any(_TASK_FAILED.match(line) for line in output.split("\n"))
+
+
+def task_failure_in(log: str) -> str | None:
+    """Return the first line of the first record of a failed task in a long part of a log, or None if it has none."""
+    for line in log.split("\n"):
+        record = parse_record(line) if _TASK_FAILED.match(line) else None
+        if record is not None and record.level == "fatal":
+            return record.text.partition("\n")[0]
+    return None
 
 
 def parse_record(line: str) -> Record | None:

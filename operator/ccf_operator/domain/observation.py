@@ -22,7 +22,7 @@ from ccf_operator.api.rollout_status import Revision
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.site_status import ArchiveMemory
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.ccf.failure_log import refused_attestation
+from ccf_operator.ccf.failure_log import lacks_task_failure, refused_attestation
 from ccf_operator.ccf.governance.state import GovernanceState, ProposalState
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.unusable_answer import UnusableAnswer
@@ -107,6 +107,8 @@ class ProbeOutput:
 
     text: str | None = None
     problem: str = ""
+    task_failure: str | None = None
+    """Why a node aborted, if the end of its log was read instead of the start, and has the cause."""
 
 
 @dataclass(frozen=True)
@@ -743,6 +745,11 @@ def scanner_name(observation: Observation, claim_uid: str) -> str:
 def is_attestation_refused(pod: PodView) -> bool:
     """Return whether a pod's node exited because the service rejected its attestation."""
     return pod.ccf.terminated is not None and refused_attestation(pod.ccf.terminated.message) is not None
+
+
+def is_abort_unexplained(pod: PodView) -> bool:
+    """Return whether a pod's node aborted, and only a longer part of its log than the kubelet's report says why."""
+    return pod.ccf.terminated is not None and lacks_task_failure(pod.ccf.terminated.message)
 
 
 def only_reads(pod: PodView) -> bool:

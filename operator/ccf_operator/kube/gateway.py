@@ -47,6 +47,9 @@ from ccf_operator.model.text import printable_lines
 Confirm = Callable[[], Awaitable[None]]
 """Called immediately before a write or send. It raises an exception, such as Conflict, if the action is outdated."""
 
+_LOG_START_BYTES = 64 << 10
+_LOG_END_BYTES = 4 << 20
+
 _METADATA_ONLY = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1"
 _LIST_OF_METADATA = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1"
 
@@ -236,12 +239,15 @@ class Gateway(ApiRequests):
         """Return the pod, or None if it does not exist."""
         return await self.find("Pod", namespace, name)
 
-    async def read_log(self, namespace: str, pod: str, container: str, limit: int = 65_536) -> str:
-        """Return the first `limit` bytes of a container's log. Raises Forbidden without permission to read logs."""
+    async def read_log(self, namespace: str, pod: str, container: str, last_lines: int | None = None) -> str:
+        """Return the start of a container's log, or its last lines. Raises Forbidden without permission to read it."""
+        query = {"container": container, "limitBytes": str(_LOG_START_BYTES)}
+        if last_lines is not None:
+            query |= {"tailLines": str(last_lines), "limitBytes": str(_LOG_END_BYTES)}
         _, content = await self._fetch(
             "GET",
             resource_path("Pod", namespace, pod, "log"),
-            query={"container": container, "limitBytes": str(limit)},
+            query=query,
             headers={"Accept": "application/json, */*", "Content-Type": "application/json"},
         )
         return content.decode(errors="replace")

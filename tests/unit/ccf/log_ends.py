@@ -9,6 +9,10 @@ from ccf_operator.ccf.failure_log import parse_record
 from ccf_operator.ccf.startup_log import termination_message_without_environment
 
 KUBELET_LIMIT = 2048
+NO_SPACE = (
+    "Ledger operations task failed with exception: Failed to seek ledger file /ledger/current/ledger_11 to offset "
+    "159993 (whence 0): No space left on device (errno 28)"
+)
 
 
 def recorded(name: str) -> str:
@@ -31,6 +35,13 @@ def in_json(log: str) -> str:
         else:
             lines.append(line)
     return "\n".join(lines)
+
+
+def log_of_busy_primary() -> str:
+    """Return the lines before a recorded end: the record of the failed write, between those of many requests."""
+    failure = next(line for line in recorded("full-disk-backup").splitlines(keepends=True) if NO_SPACE in line)
+    request = recorded("full-disk-primary").splitlines(keepends=True)[1]
+    return request * 500 + failure + request * 500
 
 
 def refusal(why: str) -> str:

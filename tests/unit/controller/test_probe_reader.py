@@ -2,11 +2,14 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
+
 from ccf_operator.controller.observe.probe_reader import AGAIN, WHILE_RUNNING, ProbeReader
 from ccf_operator.domain.observation import ContainerView, PodView, ProbeOutput
 from ccf_operator.kube.errors import Forbidden
 from ccf_operator.model import labels
 from support.domain.given import UID, ended_container, pod
+from unit.ccf.log_ends import NO_SPACE, in_json, log_of_busy_primary, recorded, reported
 
 
 class ReaderHarness:
@@ -14,14 +17,15 @@ class ReaderHarness:
 
     def __init__(self) -> None:
         self.now, self.heard, self.asked, self.forbidden = 0.0, 0, list[str](), False
+        self.text = "ccf-7.0.22"
         self.reader = ProbeReader(self.log, self._hear, lambda: self.now)
 
-    async def log(self, namespace: str, name: str, container: str) -> str:
+    async def log(self, namespace: str, name: str, container: str, last_lines: int | None) -> str:
         assert (namespace, container) == ("bank", "ccf")
         self.asked.append(name)
         if self.forbidden:
             raise Forbidden("pods/log is forbidden")
-        return "ccf-7.0.22"
+        return "\n".join(self.text.split("\n")[-last_lines:]) if last_lines else self.text[:65_536]
 
     def _hear(self) -> None:
         self.heard += 1
@@ -50,6 +54,26 @@ async def test_probe_log_is_read_once_after_the_container_exits() -> None:
 async def test_log_of_a_joiner_with_a_refused_attestation_is_read() -> None:
     refused = probe(ended_container(134, message="401 InvalidQuote"), labels.Role.NODE)
     assert list(await ReaderHarness().said(refused)) == [refused.uid]
+
+
+@pytest.mark.parametrize(("name", "written"), [("full-disk-primary", str), ("full-disk-primary-json", in_json)])
+async def test_cause_of_an_abort_is_found_far_before_the_end_of_a_busy_log(name, written):
+    world = ReaderHarness()
+    world.text = written(log_of_busy_primary()) + recorded(name)
+    aborted = probe(ended_container(134, message=reported(world.text)), labels.Role.NODE)
+    assert await world.said(aborted) == {aborted.uid: ProbeOutput(task_failure=NO_SPACE)}
+
+
+async def test_cause_of_an_abort_stays_unknown_if_only_an_application_logged_such_a_line():
+    world = ReaderHarness()
+    world.text = log_of_busy_primary().replace("[fatal]", "[info ]") + recorded("full-disk-primary")
+    aborted = probe(ended_container(134, message=reported(world.text)), labels.Role.NODE)
+    assert await world.said(aborted) == {aborted.uid: ProbeOutput()}
+
+
+async def test_log_is_not_read_if_the_kubelet_reports_the_cause_of_an_abort():
+    aborted = probe(ended_container(134, message=reported(recorded("full-disk-backup"))), labels.Role.NODE)
+    assert await ReaderHarness().said(aborted) == {}
 
 
 async def test_log_of_a_stuck_joiner_is_read_again_while_it_runs() -> None:

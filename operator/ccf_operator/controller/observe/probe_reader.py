@@ -1,8 +1,8 @@
-"""Reads pod logs in the background, for image probes and for joiners that were refused or never reached.
+"""Reads pod logs in the background, for image probes, joiners that were refused or never reached, and aborted nodes.
 
 An image probe is a pod that prints the CCF version of an image. That version, and such a joiner's attestation and ID,
 appear only in the pod's log. A container that succeeds leaves no termination message, and one that fails leaves only
-its last lines.
+its last lines, which on a busy node begin after the cause.
 """
 
 from __future__ import annotations
@@ -12,11 +12,12 @@ import time
 from collections.abc import Awaitable, Callable, Collection, Mapping
 from typing import NamedTuple
 
+from ccf_operator.ccf.failure_log import task_failure_in
 from ccf_operator.contract.layout import CCF
 from ccf_operator.controller.object_tasks import ObjectKey
 from ccf_operator.controller.observe.background_reader import BackgroundReader, Reading
 from ccf_operator.domain.helper_pods.policy import Kind, kind_of
-from ccf_operator.domain.observation import PodView, ProbeOutput, is_attestation_refused
+from ccf_operator.domain.observation import PodView, ProbeOutput, is_abort_unexplained, is_attestation_refused
 from ccf_operator.kube.errors import KubeError
 from ccf_operator.model.text import quoted
 
@@ -26,8 +27,11 @@ AGAIN = 5.0
 WHILE_RUNNING = 30.0
 """Seconds between reads of the log of a stuck joiner."""
 
-ReadLog = Callable[[str, str, str], Awaitable[str]]
-"""Returns a container's log, given the namespace, pod name and container name. Raises KubeError."""
+LAST_LINES = 10_000
+"""How many lines to search for the cause of an abort. A primary logs one for each request, for a few more seconds."""
+
+ReadLog = Callable[[str, str, str, int | None], Awaitable[str]]
+"""Returns a container's log, given the namespace, pod name, container name and last lines. Raises KubeError."""
 
 
 class _Log(NamedTuple):
@@ -35,6 +39,8 @@ class _Log(NamedTuple):
 
     pod: ObjectKey
     interval: float
+    last_lines: int | None = None
+    """How many lines to read from the end. None reads the start."""
 
 
 class ProbeReader:
@@ -55,7 +61,7 @@ class ProbeReader:
         stuck: Collection[str] = (),
         unidentified: Collection[str] = (),
     ) -> Mapping[str, ProbeOutput]:
-        """Return the known output of the terminated probes and refused joiners by UID.
+        """Return the known output of the terminated probes, refused joiners and aborted nodes by UID.
 
         The logs of the joiners named in `stuck`, which the service may be refusing, and in `unidentified` are included.
         A log is read repeatedly while its container runs, and once after that.
@@ -66,6 +72,8 @@ class ProbeReader:
             if pod.ccf.terminated is not None:
                 if kind_of(pod) is Kind.IMAGE_PROBE or is_attestation_refused(pod) or pod.name in unidentified:
                     logs.append(_Log(key, math.inf))
+                elif is_abort_unexplained(pod):
+                    logs.append(_Log(key, math.inf, LAST_LINES))
             elif pod.name in unidentified:
                 logs.append(_Log(key, AGAIN))
             elif pod.name in stuck:
@@ -74,7 +82,9 @@ class ProbeReader:
 
     async def _read(self, log: _Log, reading: Reading[ProbeOutput]) -> bool:
         try:
-            reading.update(ProbeOutput(await self._read_log(log.pod.namespace, log.pod.name, CCF)))
+            text = await self._read_log(log.pod.namespace, log.pod.name, CCF, log.last_lines)
+            is_start = log.last_lines is None
+            reading.update(ProbeOutput(text) if is_start else ProbeOutput(task_failure=task_failure_in(text)))
             reading.repeat_after(log.interval)
         except KubeError as error:
             reading.update(ProbeOutput(problem=quoted(str(error))))

@@ -14,6 +14,7 @@ from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.api.status import INTERNAL_ERROR, NetworkStatus
 from ccf_operator.api.volume_status import ScrubFailure
+from ccf_operator.ccf.failure_log import is_disk_error
 from ccf_operator.domain.archive.claim import archive_claim_obstacle, owner_check_pod
 from ccf_operator.domain.archive.pods import failure_of, site_name
 from ccf_operator.domain.cluster.deletions import why_not_readable
@@ -174,6 +175,8 @@ def _can_run_candidate(context: ReadOnlyContext, record: NodeRecord) -> bool:
 def _has_disk_failed(status: NetworkStatus, record: NodeRecord) -> bool:
     check = present_check(status, record)
     if check is not None and check.failure is ScrubFailure.DISK_ERROR:
+        return True
+    if record.ended is not None and is_disk_error(record.ended.message or ""):
         return True
     return record.absence is not None and record.absence.cause is AbsenceCause.DISK_HUNG
 

@@ -47,7 +47,13 @@ from ccf_operator.domain.nodes.termination import (
     was_lost_with_its_host,
 )
 from ccf_operator.domain.nodes.unidentified_joiners import LOG_AWAITED, is_log_awaited, never_identified_joiners
-from ccf_operator.domain.observation import MachineView, Observation, PodView, is_attestation_refused
+from ccf_operator.domain.observation import (
+    MachineView,
+    Observation,
+    PodView,
+    is_abort_unexplained,
+    is_attestation_refused,
+)
 from ccf_operator.domain.spec_digests import spec_of_node
 from ccf_operator.model import labels, names
 
@@ -218,7 +224,7 @@ def _may_be_released(context: ReadOnlyContext, record: NodeRecord, pod: PodView)
     """Return whether the pod of a terminated node is no longer needed and can be removed without losing a ledger."""
     observation = context.observation
     wanted = record.stop is not None or pod.deleting or hinders_recreation(observation, pod)
-    unread = is_attestation_refused(pod) and pod.uid not in observation.probes
+    unread = (is_attestation_refused(pod) or is_abort_unexplained(pod)) and pod.uid not in observation.probes
     if unread and record.ended is not None and observation.now - record.ended.at < LOG_AWAITED:
         return False
     return wanted and not is_log_awaited(context, record) and claim_held_by(observation, pod) is None

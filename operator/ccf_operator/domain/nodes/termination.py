@@ -13,7 +13,7 @@ from dataclasses import replace
 from datetime import datetime
 
 from ccf_operator.api.node_status import Ended, Machine, NeverRan, NodeRecord, StopReason, TerminationEvidence
-from ccf_operator.ccf.failure_log import ends_with_unreadable_file, failure_in
+from ccf_operator.ccf.failure_log import ends_with_unreadable_file, failure_in, is_disk_error
 from ccf_operator.contract.stage_report import ExitCode, parse_report
 from ccf_operator.domain.nodes.pod_progress import UNTIL_IT_RUNS
 from ccf_operator.domain.observation import FINAL_PHASES, MachineView, PodView, Terminated
@@ -185,7 +185,7 @@ def found_broken_disk(ended: Ended) -> bool:
     if ended.never_ran is not NeverRan.STAGE_FAILED:
         return False
     if ended.exit_code == ExitCode.FAILED:  # Pods of releases up to 0.5.0 report this only as text.
-        return any(error in (ended.message or "") for error in ("Read-only file system", "Input/output error"))
+        return is_disk_error(ended.message or "")
     return ended.exit_code == ExitCode.DISK_ERROR
 
 

@@ -9,7 +9,7 @@ from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.obstacle_status import ExpansionState, Obstacle, ObstacleReason, ObstacleSource
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.ccf.failure_log import suggests_full_disk
+from ccf_operator.ccf.failure_log import is_out_of_space, suggests_full_disk
 from ccf_operator.domain.cluster.expansion import describe_expansion, expansion_of
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import describe_ccf_failure, found_no_room
@@ -131,13 +131,19 @@ def _describe_failed_staging(attempt: Attempt | None, record: NodeRecord) -> str
 
 
 def _describe_failed_write(status: NetworkStatus, record: NodeRecord) -> str | None:
-    """Describe a node that could not write its ledger, or return None. A later measurement replaces this guess."""
+    """Describe a node whose last message suggests a full disk, or return None.
+
+    The operator uses the message only until it has measured the volume. In a recovery, the `stage` init container does.
+    """
     volume = status.volume(record.volume)
-    if volume is not None and is_measured_without_node(volume):
+    if status.attempt is not None or (volume is not None and is_measured_without_node(volume)):
         return None
-    if _is_in_configuration(status, record) and _has_failed_to_write(status.attempt, record):
-        return f"Node {record.name} could not write its ledger. The volume is probably full (ENOSPC)."
-    return None
+    message = (record.ended.message or "") if record.ended is not None else ""
+    if not _is_in_configuration(status, record) or not suggests_full_disk(message):
+        return None
+    if is_out_of_space(message):
+        return f"Node {record.name} could not write its ledger, because the volume is full (ENOSPC)."
+    return f"Node {record.name} could not write its ledger. The volume may be full (ENOSPC), or its disk may be faulty."
 
 
 def _describe_measured_shortage(context: ReadOnlyContext, record: NodeRecord) -> str | None:
@@ -161,13 +167,3 @@ def _describe_measured_shortage(context: ReadOnlyContext, record: NodeRecord) ->
 
 def _is_in_configuration(status: NetworkStatus, record: NodeRecord) -> bool:
     return status.configuration is not None and record.node_id in status.configuration.nodes
-
-
-def _has_failed_to_write(attempt: Attempt | None, record: NodeRecord) -> bool:
-    """Return whether the last log message of a terminated node suggests a full disk.
-
-    The operator uses this hint only until it has measured the volume. During a recovery, the result is always False,
-    because the `stage` init container measures the volume.
-    """
-    ended = record.ended
-    return attempt is None and ended is not None and suggests_full_disk(ended.message or "")

@@ -21,6 +21,8 @@ from ccf_operator.domain.nodes.records import describe_removed_pod, end_of_never
 from ccf_operator.domain.nodes.signs_of_life import responds, updated_alive_evidence
 from ccf_operator.domain.nodes.termination import (
     MACHINE_EVIDENCE,
+    MESSAGE_LIMIT,
+    describe_ccf_failure,
     describe_termination,
     is_disproved,
     may_have_run_unseen,
@@ -93,6 +95,7 @@ def update_state(draft: Draft, record: NodeRecord) -> None:
     """Record whether a node has terminated or is unresponsive, and how far its pod has started."""
     record.ended = end_of_never_created(record, draft.pod(record), draft.now)
     _update_termination(draft, record)
+    _update_cause_of_abort(draft, record)
     record.silence = updated_silence(draft, record)
     if record.note is None and is_unresponsive(record, draft.now):
         record.note = describe_unresponsive(record)
@@ -102,6 +105,16 @@ def update_state(draft: Draft, record: NodeRecord) -> None:
         update_progress(record, pod, read, draft.spec.recovery, draft.now)
     record.note = record.note or describe_unreported(draft, record) or describe_disruption(record, draft.pod(record))
     record.released = record.ended is not None and draft.pod(record) is None
+
+
+def _update_cause_of_abort(draft: Draft, record: NodeRecord) -> None:
+    """Replace the message of an aborted node with the cause in its log, which is read after the proof is recorded."""
+    log = draft.observation.probes.get(record.pod_uid or "")
+    if log is None or log.task_failure is None or record.ended is None or describe_ccf_failure(record.ended) is None:
+        return
+    record.ended = record.ended.model_copy(update={"message": log.task_failure[-MESSAGE_LIMIT:]})
+    if (failures := draft.status.join_failures) is not None and failures.node == record.name:
+        failures.said = describe_ccf_failure(record.ended)
 
 
 def _update_termination(draft: Draft, record: NodeRecord) -> None:

@@ -162,6 +162,7 @@ NOT_FENCED = {
     "unknown boot ID": stuck(b={"machine": host_record(boot_id=None)}),
     "full volume": with_obstacle(ObstacleReason.VOLUME_FULL),
     "disk error": with_volume_of_a(check=LedgerCheck(at=START, generation=0, failure="DiskError")),
+    "disk error in the log": stuck(a={"ended": terminated().model_copy(update={"message": "Input/output error"})}),
     "disk hung": stuck(a={"absence": NodeAbsence(cause=AbsenceCause.DISK_HUNG, since=START, acknowledged=0)}),
     "terminating namespace": stuck(namespace_terminating=True),
     "unknown host": stuck(a={"machine": None}),

@@ -4,13 +4,18 @@ from __future__ import annotations
 
 import pytest
 
-from ccf_operator.api.node_status import Machine
+from ccf_operator.api.node_status import Machine, StopReason
 from ccf_operator.api.status import RefusedAttestation
+from ccf_operator.domain.effects import ReleasePod
 from ccf_operator.domain.membership.first_node import may_have_served
 from ccf_operator.domain.membership.joiner_state import count_failure
+from ccf_operator.domain.nodes.records import pod_changes
 from ccf_operator.domain.nodes.termination import describe_ccf_failure, prove_node_termination
-from support.domain.given import START, ended_container, pod, record
-from unit.ccf.log_ends import in_json, recorded, refusal, refusal_of_ccf_6, reported
+from ccf_operator.domain.observation import ProbeOutput
+from ccf_operator.domain.obstacles.full_volumes import full_volumes
+from ccf_operator.domain.steps.node_records import update_state
+from support.domain.given import START, configuration, context, ended_container, pod, record, status
+from unit.ccf.log_ends import NO_SPACE, in_json, recorded, refusal, refusal_of_ccf_6, reported
 
 FORMATS = pytest.mark.parametrize("written", [str, in_json], ids=["text", "JSON"])
 
@@ -110,6 +115,55 @@ def test_message_of_a_failed_task_ends_with_its_cause_if_the_kubelet_reports_it(
 def test_summary_on_standard_error_does_not_follow_the_logged_cause(logged, summary):
     log = f"2027-01-08T12:38:35.4Z 0 [fail ] CCF/src/host/run.cpp:585 | {logged}\nFatal error: {summary}\n"
     assert exited(1, log).ended.message == logged
+
+
+def aborted_primary(output, after=0):
+    """Return a draft after the step that records the state of a busy primary whose log was read with this result."""
+    log = recorded("full-disk-primary")
+    node = exited(134, log)
+    node.stop = StopReason.REPLACED
+    known = status(record("a"), node, configuration=configuration("a", "n"))
+    known.join_failures = count_failure(None, node, "The node terminated.", START)
+    pods, probes = {"n": pod("n", ccf=ended_container(134, message=reported(log)))}, {"uid-n": output} if output else {}
+    draft = context(known, pods=pods, probes=probes, after=after)
+    update_state(draft, draft.status.node("n"))
+    return draft
+
+
+@pytest.mark.parametrize(
+    ("cause", "said"),
+    [
+        (NO_SPACE, "because the volume is full"),
+        ("Failed to write entry to ledger", "may be full"),
+        ("Failed to write positions table offset to ledger", "may be full"),
+    ],
+)
+def test_full_volume_is_reported_as_certain_only_if_the_log_names_the_errno(cause, said):
+    draft = aborted_primary(ProbeOutput(task_failure=cause))
+    [obstacle] = full_volumes(draft)
+    assert said in obstacle.message
+    assert draft.status.node("n").ended.message == cause
+    assert draft.status.join_failures.said.endswith(cause)
+
+
+@pytest.mark.parametrize(
+    "output",
+    [
+        None,
+        ProbeOutput(),
+        ProbeOutput(problem="forbidden"),
+        ProbeOutput(task_failure="Failed to flush entry to ledger: Input/output error"),
+    ],
+)
+def test_stack_trace_or_disk_error_is_not_reported_as_a_full_volume(output):
+    assert list(full_volumes(aborted_primary(output))) == []
+
+
+@pytest.mark.parametrize(
+    ("output", "after", "goes"), [(None, 9, False), (None, 10, True), (ProbeOutput(problem="forbidden"), 0, True)]
+)
+def test_pod_of_an_aborted_node_is_kept_until_its_log_is_fetched_or_a_timeout_passes(output, after, goes):
+    assert (ReleasePod("n", "uid-n") in pod_changes(aborted_primary(output, after))) is goes
 
 
 UNREADABLE = "Could not open file /ledger/snapshots/snapshot_9_10.committed"

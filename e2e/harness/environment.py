@@ -170,7 +170,7 @@ def _command() -> tuple[str, ...]:
 
 
 def simulator_image(version: str | None = None) -> str:
-    """Build and load the simulator's image for a CCF version, such as 7.0.24, and return its full name.
+    """Build and load the simulator's image for a CCF version, such as 7.0.34, and return its full name.
 
     Without a version, the Dockerfile's default applies.
     """

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from contract.processes import Processes
 from contract.sandbox import Sandbox
 
 
@@ -14,3 +15,10 @@ async def sandbox(tmp_path: Path) -> AsyncIterator[Sandbox]:
     made = Sandbox(tmp_path)
     yield made
     await made.close()
+
+
+@pytest.fixture
+async def processes(sandbox: Sandbox) -> AsyncIterator[Processes]:
+    made = Processes(sandbox)
+    yield made
+    await made.stop()

@@ -6,13 +6,20 @@ import json
 import re
 from collections import Counter
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
 
+from simulator.versions import Version
+
 FIXTURES = Path(__file__).parents[1] / "fixtures/ccf"
-FILES = {"7.0.0-dev5": ("recordings.json",), "7.0.0-dev7": ("recordings.json", "recordings-dev7.json")}
-"""The files for each version. The later file holds only real differences, not those that are due to timing."""
+RELEASES = FIXTURES / "releases"
+ANSWERS, ENDINGS, FILES = "answers.json", "endings.json", "files"
+"""What `record.py` writes into the directory of each release."""
+_PRE_RELEASES = {"7.0.0-dev5": ("recordings.json",), "7.0.0-dev7": ("recordings.json", "recordings-dev7.json")}
+"""The files for each pre-release. The later file holds only real differences, not those that are due to timing."""
+RELEASED = sorted((path.parent.name for path in RELEASES.glob(f"*/{ANSWERS}")), key=Version.parse)
+VERSIONS = [*_PRE_RELEASES, *RELEASED]
 _ID = re.compile(r"[0-9a-f]{64}")
 _FORMS = (
     (re.compile(r"-----BEGIN [A-Z ]+-----.*?-----END [A-Z ]+-----\n", re.DOTALL), "<PEM>"),
@@ -94,13 +101,23 @@ class RequestCounter:
 
 def load(version: str) -> dict[RecordedRequest, Answer]:
     recorded = {}
-    for name in FILES[version]:
+    for name in _PRE_RELEASES.get(version, [f"{RELEASES.name}/{version}/{ANSWERS}"]):
         counted = RequestCounter()
         for one in json.loads((FIXTURES / name).read_text()):
             interface = "service" if one["interface"].startswith("service") else "node"
             question = counted.question(one["moment"], one["node"], interface, one["method"], one["path"])
             recorded[question] = _answer(one["answer"])
     return recorded
+
+
+def save(answers: Mapping[RecordedRequest, Answer], path: Path) -> None:
+    """Write one request on each line, so that two recordings are easy to compare."""
+    lines = []
+    for question, answer in answers.items():
+        request = {key: value for key, value in asdict(question).items() if key != "nth"}
+        response = {"status": answer.status, "headers": answer.headers, "body": answer.body}
+        lines.append(json.dumps({**request, "answer": {"error": answer.error} if answer.error else response}))
+    path.write_text("[\n" + ",\n".join(lines) + "\n]\n")
 
 
 def _answer(raw: Mapping[str, Any]) -> Answer:

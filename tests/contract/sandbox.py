@@ -79,6 +79,10 @@ class RunningNode:
     async def state(self) -> str:
         return str((await self.get("/node/state"))["state"])
 
+    async def last_seqno(self) -> int:
+        """Return the seqno of the last entry, which may be uncommitted."""
+        return int((await self.ask("/node/state")).headers["x-ms-ccf-transaction-id"].partition(".")[2])
+
     async def service_certificate(self) -> str:
         return str((await self.get("/node/network"))["service_certificate"])
 
@@ -112,6 +116,9 @@ class Sandbox:
                 (self.root / f"member{number}_enc_pubk.pem").write_text(key)
 
     async def start(self, name: str = "n0", **settings: Any) -> RunningNode:
+        return await self.run(name, self.start_command(), **settings)
+
+    def start_command(self) -> dict[str, Any]:
         members = []
         for number, member in enumerate(self.members):
             files = {"certificate_file": str(self.root / f"member{number}_cert.pem")}
@@ -124,7 +131,7 @@ class Sandbox:
             "service_configuration": {"recovery_threshold": self.threshold},
             "initial_service_certificate_validity_days": 30,
         }
-        return await self.run(name, {"type": "Start", "start": start}, **settings)
+        return {"type": "Start", "start": start}
 
     async def join(
         self,
@@ -216,13 +223,14 @@ class Sandbox:
         host: str | None = None,
         faults: Faults | None = None,
         build: Build | None = None,
+        environment: Mapping[str, str] | None = None,
         **more: Any,
     ) -> RunningNode:
         host, build = host or self.new_host(), build or self.build
         if build.has(Behaviour.HOST_AND_ENCLAVE):
             more["enclave"] = {"platform": "Virtual", "type": "Release"}
         config = parse(json.dumps(self.configuration(name, command, host, **more)), build=build)
-        node = SimulatedNode(config, faults=faults, random=Random(self.random.random()))
+        node = SimulatedNode(config, faults=faults, random=Random(self.random.random()), environment=environment)
         self.nodes[name] = running = RunningNode(name, self.root / name, node, host)
         await node.start()
         return running

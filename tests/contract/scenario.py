@@ -5,9 +5,8 @@ from __future__ import annotations
 import asyncio
 import json
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping
 from functools import partial
-from pathlib import Path
 from typing import Any
 
 import httpx
@@ -22,34 +21,53 @@ from ccf_operator.ccf.governance.actions import (
 )
 from ccf_operator.ccf.governance.messages import YES, Action, Message
 from ccf_operator.ccf.versions import GOVERNANCE_API
-from contract.recordings import Answer, RecordedRequest, RequestCounter, answer_from_error, load
+from contract.recordings import Answer, RecordedRequest, RequestCounter, answer_from_error
 from contract.sandbox import RunningNode, Sandbox, until
-from simulator.versions import Build
+from simulator.versions import Behaviour
 from support.consortium import member_messages
 from support.consortium.members import GeneratedMember, generate_member
 
 _KEPT_HEADERS = ("content-type", "x-ms-ccf-transaction-id", "location")
+_NOT_RECORDED = "not recorded"
 _INTERFACES = {"service": "primary", "node": "operator"}
+_MAX_UNCOMMITTED = 20
+_MORE_READS = (
+    *(f"/gov/service/{name}?api-version={GOVERNANCE_API}" for name in ("join-policy", "users")),
+    *(f"/node/{name}" for name in ("metrics", "quotes", "quotes/self", "tx?transaction_id=2.1")),
+    *(f"/node/{name}" for name in ("snapshot", "ledger_chunk?since=1")),
+)
+_OVERLOAD_READS = (
+    f"/gov/service/info?api-version={GOVERNANCE_API}",
+    "/app/commit",
+    *(f"/node/{name}" for name in ("commit", "state", "ready/app", "ready/gov")),
+)
 
 
 class Scenario:
     """`await run()` fills `answers`. The nodes have the same names and roles as in the recordings."""
 
-    def __init__(self, root: Path, version: str) -> None:
-        self.members: Sequence[GeneratedMember] = [generate_member(f"member{number}") for number in range(3)]
-        self.sandbox = Sandbox(root, self.members, election_timeout=3.0, signature_delay=0.5, build=Build.of(version))
+    def __init__(self, sandbox: Sandbox, recorded: Mapping[RecordedRequest, Answer]) -> None:
+        """`sandbox` has the `members`. The scenario repeats the reads in `recorded` at their moments."""
+        self.sandbox = sandbox
         self.answers: dict[RecordedRequest, Answer] = {}
+        self._members = sandbox.members
         self._counted = RequestCounter()
-        self._asked = load(version)
+        self._asked = recorded
+
+    @staticmethod
+    def members() -> list[GeneratedMember]:
+        return [generate_member(f"member{number}") for number in range(3)]
 
     async def run(self) -> None:
         try:
-            await self._run_first_service()
+            await self._run_services()
         finally:
             await self.sandbox.close()
 
-    async def _run_first_service(self) -> None:
-        primary = await self.sandbox.start("n0")
+    async def _run_services(self) -> None:
+        # Like the operator, stop the retries of a Pending node from writing to the ledger.
+        expires = self.sandbox.build.has(Behaviour.PENDING_NODES_EXPIRE)
+        primary = await self.sandbox.start("n0", **({"pending_node_timeout": "0s"} if expires else {}))
         await self.sandbox.serving(primary)
         await self._ask_all("service Opening, one node", start=primary)
 
@@ -105,9 +123,9 @@ class Scenario:
 
     async def _recover(self, most_complete: RunningNode, lagging: RunningNode, previous: str) -> None:
         roles = {"recover_from_most_complete": most_complete, "recover_from_lagging": lagging}
-        recovered = []
+        recovered, signatures = [], {"delay": f"{int(4000 * self.sandbox.signature_delay)}ms"}
         for name, (role, old) in zip(("r0", "r2"), roles.items(), strict=True):
-            one = await self.sandbox.recover(name, previous, ledger=old.ledger, ledger_signatures={"delay": "2s"})
+            one = await self.sandbox.recover(name, previous, ledger=old.ledger, ledger_signatures=signatures)
             recovered.append(one)
             await until(partial(self._has_state, one, "PartOfPublicNetwork"))
             await self._ask_all("recover node has read its public ledger", **{role: one})
@@ -116,7 +134,8 @@ class Scenario:
 
         joiner = await self.sandbox.join("j0", winner)
         await self.sandbox.serving(joiner)
-        await until(lambda: self._has_removable(winner, 3))
+        if not self.sandbox.build.has(Behaviour.RECOVERY_DELETES_OLD_NODES):
+            await until(lambda: self._has_removable(winner, 3))
         await self._wait_for_commit(winner, joiner)
         await self._ask_all("a node joined the recovering service", recovered=winner, joiner=joiner)
         certificate = await winner.service_certificate()
@@ -127,10 +146,10 @@ class Scenario:
         await self._wait_for_commit(winner, joiner)
         moment = "recovery accepted"
         await self._ask_all(moment, recovered=winner, joiner=joiner)
-        path = f"/gov/recovery/encrypted-shares/{self.members[0].member_id}?api-version={GOVERNANCE_API}"
+        path = f"/gov/recovery/encrypted-shares/{self._members[0].member_id}?api-version={GOVERNANCE_API}"
         share = await self._ask(moment, "primary", winner, "service", "GET", path)
         sealed = share.json()["encryptedShare"]
-        message = member_messages.recovery_share(self.members[0], sealed, created_at=int(time.time()))
+        message = member_messages.recovery_share(self._members[0], sealed, created_at=int(time.time()))
         await self._post(moment, "primary", winner, message)
         await self._open_everywhere(winner, joiner)
         await self._wait_for_commit(winner, joiner)
@@ -141,7 +160,7 @@ class Scenario:
     async def _ask_all(self, moment: str, **roles: RunningNode) -> None:
         """Repeat the requests that were recorded for these roles at this moment, except for members' messages."""
         wanted = [one for one in self._asked if one.moment == moment and one.node in roles]
-        paths = {"<id>": self.members[0].member_id}
+        paths = {"<id>": self._members[0].member_id}
         questions = [one for one in wanted if one.method in ("GET", "HEAD") and "encrypted-shares" not in one.path]
         if moment == "service Open, three nodes":
             questions += [one for one in wanted if "encrypted-shares" in one.path]
@@ -168,6 +187,8 @@ class Scenario:
         except httpx.TransportError as error:
             self.answers[question] = answer_from_error(error)
             return httpx.Response(599)
+        if moment == _NOT_RECORDED:
+            return response
         recorded = self._asked.get(question)
         headers = {key: response.headers[key] for key in _KEPT_HEADERS if key in response.headers}
         without_headers = recorded is not None and recorded.headers is None and recorded.error is None
@@ -185,11 +206,11 @@ class Scenario:
     # Member actions.
 
     def _proposal(self, *actions: Action) -> Message:
-        return gov_api.proposal(self.members[0], list(actions), created_at=int(time.time()))
+        return gov_api.proposal(self._members[0], list(actions), created_at=int(time.time()))
 
     async def _acknowledge(self, node: RunningNode) -> None:
-        for member in self.members:
-            moment = "service Opening" if member is self.members[0] else "not recorded"
+        for member in self._members:
+            moment = "service Opening" if member is self._members[0] else _NOT_RECORDED
             now = int(time.time())
             update = gov_api.state_digest_update(member, created_at=now)
             digest = (await self._post(moment, "primary", node, update)).json()["stateDigest"]
@@ -199,7 +220,7 @@ class Scenario:
         """Submit a proposal and two ballots, read the proposal, and wait for the commit."""
         created = (await self._post(moment, "primary", node, self._proposal(action))).json()
         proposal = created["proposalId"]
-        for member in self.members[:2]:
+        for member in self._members[:2]:
             ballot = member_messages.ballot(member, proposal, YES, created_at=int(time.time()))
             answered = await self._post(moment, "primary", node, ballot)
         path = f"/gov/members/proposals/{proposal}?api-version={GOVERNANCE_API}"
@@ -224,7 +245,7 @@ class Scenario:
         async def quiet() -> bool:
             state, commit = await first.get("/node/state"), await first.get("/node/commit")
             seqno = commit["transaction_id"].partition(".")[2]
-            signed = str(state["last_signed_seqno"]) == seqno == str(first.node.store.current.seqno)
+            signed = str(state["last_signed_seqno"]) == seqno == str(await first.last_seqno())
             agree = [(await one.get("/node/commit")) == commit for one in others]
             acks = (await first.get("/node/consensus"))["details"]["acks"].values()
             return signed and all(agree) and len(acks) >= len(others)
@@ -262,14 +283,14 @@ class Scenario:
         return await node.status(path) == status
 
     async def _has_state(self, node: RunningNode, state: str) -> bool:
-        return await node.state() == state
+        return (await node.ask("/node/state")).json().get("state") == state
 
     async def _committed(self, node: RunningNode, txid: str) -> bool:
         return bool((await node.get(f"/node/tx?transaction_id={txid}"))["status"] == "Committed")
 
     async def _pending_at(self, primary: RunningNode, joiner: RunningNode) -> bool:
         rows = (await primary.get("/node/network/nodes?status=Pending"))["nodes"]
-        return [one["node_id"] for one in rows] == [joiner.node.node_id] and await joiner.state() == "Pending"
+        return [one["node_id"] for one in rows] == [joiner.node.node_id]
 
     async def _removal_is_committed(self, primary: RunningNode, joiner: RunningNode) -> bool:
         """Return whether the removal is committed. The caller keeps the `retired_committed` mark uncommitted."""
@@ -285,6 +306,50 @@ class Scenario:
 
     async def _has_removable(self, node: RunningNode, count: int) -> bool:
         return len((await node.get("/node/network/removable_nodes"))["nodes"]) == count
+
+
+class ReleaseScenario(Scenario):
+    """Adds a service whose answers the recordings of the pre-releases lack: replays, disabled features and overload."""
+
+    async def _run_services(self) -> None:
+        await super()._run_services()
+        await self.sandbox.close()
+        limit = {"max_uncommitted_tx_count": _MAX_UNCOMMITTED, "election_timeout": "60s"}
+        primary = await self.sandbox.start("p0", consensus=limit)
+        await self.sandbox.serving(primary)
+        backup = await self.sandbox.join("p1", primary, consensus=limit)
+        await self.sandbox.serving(backup)
+        await self.sandbox.activate(primary)
+        await self.sandbox.open(primary)
+        await self._open_everywhere(primary, backup)
+        for path in _MORE_READS:
+            await self._ask("two nodes", "primary", primary, "service", "GET", path)
+        await self._replay(primary)
+        await self._wait_for_commit(primary, backup)
+        backup.node.kill()
+        await self._overload(primary)
+
+    async def _replay(self, node: RunningNode) -> None:
+        def signed(created_at: int) -> Message:
+            return gov_api.proposal(self._members[0], [trigger_ledger_chunk()], created_at=created_at)
+
+        now = int(time.time())
+        first = signed(now)
+        await self._post("a new proposal", "primary", node, first)
+        await self._post("the same message", "primary", node, first)
+        await self._post("the same proposal with a new signature", "primary", node, signed(now))
+        await self._post("the same actions a second later", "primary", node, signed(now + 1))
+        await self._post("a proposal from before the window", "primary", node, signed(1))
+
+    async def _overload(self, node: RunningNode) -> None:
+        """Write until the node refuses. It has lost its majority, so nothing commits."""
+        update = gov_api.state_digest_update(self._members[0], created_at=int(time.time()))
+        for _ in range(_MAX_UNCOMMITTED):
+            await self._post(_NOT_RECORDED, "primary", node, update)
+        moment = "too many uncommitted transactions"
+        await self._post(moment, "primary", node, update)
+        for path in _OVERLOAD_READS:
+            await self._ask(moment, "primary", node, "service", "GET", path)
 
 
 def _body(response: httpx.Response) -> Any:

@@ -28,13 +28,34 @@ async def write(sandbox: Sandbox, node: RunningNode, transactions: int) -> None:
     async with await sandbox.client(node) as client:
         for _ in range(transactions):
             await client.send(gov_api.state_digest_update(sandbox.members[0], created_at=int(time.time())))
-    last = node.node.store.current.seqno
+    last = await node.last_seqno()
     await until(lambda: committed(node, last))
 
 
 async def committed(node: RunningNode, seqno: int) -> bool:
     """Return whether the node has committed everything up to `seqno`."""
     return int((await node.get("/node/commit"))["transaction_id"].partition(".")[2]) >= seqno
+
+
+async def recovering(sandbox: Sandbox, name: str, old: RunningNode, **more: Any) -> tuple[RunningNode, str]:
+    """Stop a service and start its recovery. Return the new node and the old service's certificate."""
+    previous = await old.service_certificate()
+    await old.node.stop()
+    node = await sandbox.recover(name, previous, ledger=old.ledger, **more)
+    await sandbox.serving(node)
+    return node, previous
+
+
+async def reopen(sandbox: Sandbox, node: RunningNode, previous: str) -> None:
+    """Complete a recovery, and commit a transaction in the new service."""
+
+    async def is_open() -> bool:
+        return await node.status("/node/ready/app") == 204
+
+    await sandbox.open(node, previous=previous)
+    await sandbox.submit_shares(node)
+    await until(is_open)
+    await write(sandbox, node, 1)
 
 
 def snapshots_of(node: RunningNode) -> list[tuple[int, Path]]:
@@ -55,7 +76,7 @@ async def newest_snapshot(node: RunningNode, after: int = 0) -> tuple[int, Path]
 
 async def another_snapshot(sandbox: Sandbox, node: RunningNode) -> tuple[int, Path]:
     """Trigger a snapshot, and return it after its evidence is committed."""
-    before = node.node.store.current.seqno
+    before = await node.last_seqno()
     await sandbox.propose(node, trigger_snapshot())
     made = await newest_snapshot(node, after=before)
     await write(sandbox, node, 1)

@@ -43,10 +43,10 @@ def hung_disk(node: RunningNode) -> Iterator[None]:
             thawed.set()
 
 
-async def open_three_nodes(sandbox: Sandbox) -> tuple[RunningNode, RunningNode, RunningNode]:
+async def open_three_nodes(sandbox: Sandbox, **second_settings) -> tuple[RunningNode, RunningNode, RunningNode]:
     first = await sandbox.start("n0")
     await sandbox.serving(first)
-    second, third = await sandbox.join("n1", first), await sandbox.join("n2", first)
+    second, third = await sandbox.join("n1", first, **second_settings), await sandbox.join("n2", first)
     await sandbox.serving(second)
     await sandbox.serving(third)
     await sandbox.activate(first)
@@ -77,6 +77,24 @@ async def test_backup_with_a_hung_disk_learns_of_commits_that_it_cannot_acknowle
         await until(is_unheard_but_informed, within=20)
     await until(has_acknowledged_all)
     assert hung.node.ledger.last >= await committed(hung)
+
+
+async def test_backup_with_too_many_unwritten_bytes_refuses_members_and_catches_up_later(sandbox: Sandbox) -> None:
+    primary, hung, _ = await open_three_nodes(sandbox, ledger={"max_pending_append_bytes": "1B"})
+    read = "/gov/service/info"
+
+    async def refuses() -> bool:
+        return await hung.status(read) == 503
+
+    with hung_disk(hung):
+        await sandbox.propose(primary, trigger_ledger_chunk())
+        await until(refuses)
+        assert (await hung.ask(read)).json()["error"]["code"] == "TooManyPendingTransactions"
+        await sandbox.propose(primary, trigger_ledger_chunk())
+        assert hung.node.store.current.seqno < await committed(primary), "it drops the primary's entries"
+        assert (await hung.status("/node/commit"), await primary.status(read)) == (200, 200)
+    await until(lambda: hung.caught_up_with(primary))
+    assert await hung.status(read) == 200
 
 
 async def test_primary_with_a_hung_disk_follows_its_successor(sandbox: Sandbox) -> None:

@@ -1,15 +1,15 @@
-"""Tests the node process: its command line, exit codes and signals (CCF facts §3, §10)."""
+"""Tests the node process: its command line, exit codes and signals (CCF facts §3, §10).
+
+`test_recorded_endings.py` compares the newest release with real processes.
+"""
 
 from __future__ import annotations
 
 import asyncio
-import json
-import os
 import signal
 import sys
 import time
-from collections.abc import AsyncIterator, Mapping
-from dataclasses import dataclass
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
@@ -19,109 +19,16 @@ import pytest
 from ccf_operator.api.status import RefusedAttestation
 from ccf_operator.ccf.failure_log import failure_in, refused_attestation
 from ccf_operator.ccf.governance import gov_api
-from contract.sandbox import CONSTITUTION, Sandbox, until
-from contract.versions import DEV5
-from simulator.versions import Build
+from contract.processes import Processes, answers
+from contract.sandbox import Sandbox, until
+from contract.versions import DEV5, LATEST
+from simulator.exits import ABORT
 
 pytestmark = pytest.mark.extended
 
-TESTS = Path(__file__).parents[1]
-
-
-@dataclass
-class ExitResult:
-    code: int
-    stderr: str
-
-
-class Processes:
-    """Starts node processes, and stops them after the test."""
-
-    def __init__(self, sandbox: Sandbox) -> None:
-        self.sandbox = sandbox
-        self.program = ["-m", "simulator"]
-        self._running: list[asyncio.subprocess.Process] = []
-
-    def use_version(self, version: str) -> None:
-        """Run later processes, and the nodes of the sandbox, as this version of CCF."""
-        self.sandbox.build = Build.of(version)
-        self.program = ["-c", f"from simulator.command_line import Build, main; main(Build.of({version!r}))"]
-
-    def write(self, config: Mapping[str, Any], name: str = "config.json") -> Path:
-        path = self.sandbox.root / name
-        path.write_text(json.dumps(config))
-        return path
-
-    async def run(self, *arguments: str, **environment: str) -> asyncio.subprocess.Process:
-        process = await asyncio.create_subprocess_exec(
-            sys.executable,
-            *self.program,
-            *arguments,
-            env={**os.environ, "PYTHONPATH": str(TESTS), **environment},
-            cwd=self.sandbox.root,
-            stdout=asyncio.subprocess.DEVNULL,
-            stderr=asyncio.subprocess.PIPE,
-        )
-        self._running.append(process)
-        return process
-
-    async def run_until_exit(self, *arguments: str, **environment: str) -> ExitResult:
-        process = await self.run(*arguments, **environment)
-        return await self.ended(process)
-
-    async def ended(self, process: asyncio.subprocess.Process) -> ExitResult:
-        async with asyncio.timeout(60):
-            _, stderr = await process.communicate()
-        assert process.returncode is not None
-        return ExitResult(process.returncode, stderr.decode())
-
-    async def stop(self) -> None:
-        for process in self._running:
-            if process.returncode is None:
-                process.kill()
-                await process.wait()
-
-
-@pytest.fixture
-async def processes(sandbox: Sandbox) -> AsyncIterator[Processes]:
-    made = Processes(sandbox)
-    yield made
-    await made.stop()
-
-
-def start_command(sandbox: Sandbox, threshold: int = 1) -> dict[str, Any]:
-    members = [
-        {
-            "certificate_file": str(sandbox.root / "member0_cert.pem"),
-            "encryption_public_key_file": str(sandbox.root / "member0_enc_pubk.pem"),
-        }
-    ]
-    service = {"recovery_threshold": threshold}
-    start = {"constitution_files": CONSTITUTION, "members": members, "service_configuration": service}
-    return {"type": "Start", "start": start}
-
 
 def start_configuration(sandbox: Sandbox, host: str, **more: Any) -> dict[str, Any]:
-    return sandbox.configuration("n0", start_command(sandbox), host, **more)
-
-
-async def answers(host: str, path: str = "/node/state") -> httpx.Response:
-    """Wait until a process's Node-endorsed interface responds, and return the response."""
-    found: list[httpx.Response] = []
-
-    async def answered() -> bool:
-        async with httpx.AsyncClient(verify=False, trust_env=False) as client:
-            try:
-                found.append(await client.get(f"https://{host}:8082{path}"))
-            except httpx.TransportError:
-                return False
-        return True
-
-    await until(answered)
-    return found[-1]
-
-
-SIGABRT = -signal.SIGABRT  # 134 in a container
+    return sandbox.configuration("n0", sandbox.start_command(), host, **more)
 
 
 async def test_check_accepts_a_valid_config_and_writes_no_pid_file(processes: Processes) -> None:
@@ -145,7 +52,7 @@ async def test_config_that_violates_the_schema_aborts_the_node(processes: Proces
     good = start_configuration(processes.sandbox, "127.0.0.1")
     config = processes.write({**good, **wrong})
     ended = await processes.run_until_exit("--config", str(config), "--check")
-    assert ended.code == SIGABRT
+    assert ended.code == ABORT
     assert "terminate called" in ended.stderr
 
 
@@ -160,6 +67,7 @@ async def test_config_timeout_waits_for_the_file(processes: Processes) -> None:
     processes.write(start_configuration(processes.sandbox, "127.0.0.1"), "prepared.json")
     # The file appears when the node pauses after its first failed read.
     processes.program = [
+        sys.executable,
         "-c",
         "import os, time; from simulator.command_line import main; "
         "time.sleep = lambda _: os.rename('prepared.json', 'late.json'); main()",
@@ -169,31 +77,14 @@ async def test_config_timeout_waits_for_the_file(processes: Processes) -> None:
     assert config.exists()
 
 
-async def test_node_exits_if_its_pid_file_already_exists(processes: Processes) -> None:
-    config = start_configuration(processes.sandbox, processes.sandbox.new_host())
-    (processes.sandbox.root / "n0" / "node.pid").write_text("1")
-    assert (await processes.run_until_exit("--config", str(processes.write(config)))).code == 103
-
-
-async def test_start_refuses_a_non_empty_ledger_directory(processes: Processes) -> None:
-    config = start_configuration(processes.sandbox, processes.sandbox.new_host())
-    (processes.sandbox.root / "n0" / "ledger" / "lost+found").mkdir(parents=True)
-    assert (await processes.run_until_exit("--config", str(processes.write(config)))).code == 105
-
-
-async def test_start_refuses_a_threshold_that_members_cannot_meet(processes: Processes) -> None:
-    command = start_command(processes.sandbox, threshold=2)
-    config = processes.sandbox.configuration("n0", command, processes.sandbox.new_host())
-    assert (await processes.run_until_exit("--config", str(processes.write(config)))).code == 105
-
-
-async def test_join_needs_the_service_certificate(processes: Processes) -> None:
+async def test_joiner_without_the_service_certificate_exits_with_255_before_7_0_18(processes: Processes) -> None:
+    processes.use_version("7.0.17")
     join = {"type": "Join", "join": {"target_rpc_address": "127.0.0.1:1"}}
     config = processes.sandbox.configuration("j0", join, processes.sandbox.new_host())
     assert (await processes.run_until_exit("--config", str(processes.write(config)))).code == 255
 
 
-@pytest.mark.parametrize(("version", "code"), [("7.0.20", SIGABRT), ("7.0.21", 1)])
+@pytest.mark.parametrize(("version", "code"), [("7.0.18", ABORT), ("7.0.19", 1), (LATEST, 1)])
 async def test_the_operator_reads_why_a_joiner_was_refused(processes: Processes, version: str, code: int) -> None:
     processes.use_version(version)
     sandbox = processes.sandbox
@@ -205,20 +96,23 @@ async def test_the_operator_reads_why_a_joiner_was_refused(processes: Processes,
 
     ended = await processes.run_until_exit("--config", str(processes.write(config)), CCF_SIM_HOST_DATA="ab" * 32)
 
-    assert (ended.code, refused_attestation(failure_in(ended.stderr))) == (code, RefusedAttestation.HOST_DATA)
+    reason = failure_in(ended.stdout + ended.stderr)
+    assert (ended.code, refused_attestation(reason)) == (code, RefusedAttestation.HOST_DATA)
 
 
-async def test_recover_aborts_without_the_previous_identity(processes: Processes) -> None:
+async def test_recover_aborts_without_the_previous_identity_before_7_0_18(processes: Processes) -> None:
+    processes.use_version("7.0.17")
     recover = {"type": "Recover", "recover": {"previous_service_identity_file": "/nowhere.pem"}}
     config = processes.sandbox.configuration("r0", recover, processes.sandbox.new_host())
-    assert (await processes.run_until_exit("--config", str(processes.write(config)))).code == SIGABRT
+    assert (await processes.run_until_exit("--config", str(processes.write(config)))).code == ABORT
 
 
-async def test_a_port_in_use_aborts(processes: Processes) -> None:
+async def test_a_port_in_use_aborts_before_7_0_19(processes: Processes) -> None:
+    processes.use_version("7.0.18")
     running = await processes.sandbox.start()
-    config = processes.sandbox.configuration("n1", start_command(processes.sandbox), running.host)
+    config = processes.sandbox.configuration("n1", processes.sandbox.start_command(), running.host)
     ended = await processes.run_until_exit("--config", str(processes.write(config)))
-    assert ended.code == SIGABRT
+    assert ended.code == ABORT
     assert "bind" in ended.stderr
 
 
@@ -251,6 +145,7 @@ async def test_sigterm_stops_a_node_that_still_waits_for_its_config(processes: P
 
 
 async def test_ignore_first_sigterm_turns_the_first_sigterm_into_a_stop_notice(processes: Processes) -> None:
+    processes.use_version("7.0.30")  # the last release in which the second signal has its default action
     host = processes.sandbox.new_host()
     config = start_configuration(processes.sandbox, host, ignore_first_sigterm=True)
     process = await processes.run("--config", str(processes.write(config)))
@@ -263,17 +158,13 @@ async def test_ignore_first_sigterm_turns_the_first_sigterm_into_a_stop_notice(p
     await until(noticed)
     assert (await answers(host, "/node/ready/gov")).status_code == 503
     process.send_signal(signal.SIGTERM)
-    assert (await processes.ended(process)).code == -signal.SIGTERM
+    assert (await processes.ended(process)).code == 128 + signal.SIGTERM
 
 
 async def test_injected_fault_crashes_the_node_at_the_chosen_phase(processes: Processes) -> None:
     config = start_configuration(processes.sandbox, processes.sandbox.new_host())
     ended = await processes.run_until_exit("--config", str(processes.write(config)), CCF_SIM_CRASH_AT="created")
-    assert ended.code == -signal.SIGKILL
-
-
-async def test_an_unknown_argument_is_refused(processes: Processes) -> None:
-    assert 100 <= (await processes.run_until_exit("--enclave-file", "x")).code <= 127
+    assert ended.code == 128 + signal.SIGKILL
 
 
 class ProcessNetwork:
@@ -286,7 +177,7 @@ class ProcessNetwork:
         self.running: list[asyncio.subprocess.Process] = []
 
     async def up(self) -> None:
-        first = self._sandbox.configuration("n0", start_command(self._sandbox), self.hosts[0])
+        first = self._sandbox.configuration("n0", self._sandbox.start_command(), self.hosts[0])
         await self._run("n0", first)
         await self._serving(self.hosts[0])
         certificate = (await self.get(0, "/node/network"))["service_certificate"]

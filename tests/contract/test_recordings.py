@@ -5,18 +5,19 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping
 from functools import cache
-from pathlib import Path
 
 import pytest
 
-from contract.recordings import FILES, Answer, RecordedRequest, load
-from contract.scenario import Scenario
+from contract.recordings import RELEASED, VERSIONS, Answer, RecordedRequest, load
+from contract.sandbox import Sandbox
+from contract.scenario import ReleaseScenario, Scenario
+from simulator.versions import Build
 
-RECORDED = {version: load(version) for version in FILES}
+RECORDED = {version: load(version) for version in VERSIONS}
 Simulated = Mapping[RecordedRequest, Answer]
 
-# A joiner that started from a snapshot responds from it before it has replicated anything. The simulated scenario does
-# not use snapshots.
+# A joiner that started from a snapshot responds from it before it has replicated anything. The scenario does not use
+# snapshots, but the recordings of the pre-releases did.
 UNCOVERED = {
     ("four nodes trusted", "joiner"),
     ("node removal just accepted", "retired"),
@@ -29,7 +30,9 @@ def simulated(tmp_path_factory: pytest.TempPathFactory) -> Callable[[str], Simul
 
     @cache
     def answers(version: str) -> Simulated:
-        scenario = Scenario(Path(tmp_path_factory.mktemp("scenario")), version)
+        root, build = tmp_path_factory.mktemp("scenario"), Build.of(version)
+        sandbox = Sandbox(root, Scenario.members(), election_timeout=3.0, signature_delay=0.5, build=build)
+        scenario = (ReleaseScenario if version in RELEASED else Scenario)(sandbox, RECORDED[version])
         asyncio.run(scenario.run())
         return scenario.answers
 
@@ -56,4 +59,6 @@ def test_scenario_covers_all_recordings_except_the_listed_ones(
     version: str, simulated: Callable[[str], Simulated]
 ) -> None:
     answers = simulated(version)
-    assert {(one.moment, one.node) for one in RECORDED[version] if one not in answers} == UNCOVERED
+    assert {(one.moment, one.node) for one in RECORDED[version] if one not in answers} == (
+        set() if version in RELEASED else UNCOVERED
+    )

@@ -31,7 +31,7 @@ from support.programs.go_programs import build_program, evaluate
 from support.specs.additions import ADDITIONS, AGENT, PODS
 from support.specs.orders import INPUTS, PLATFORM, confidential, order_of, spec
 
-PLAIN = {"image": f"registry.example/app@sha256:{'a' * 64}", "ccfVersion": "7.0.24"}
+PLAIN = {"image": f"registry.example/app@sha256:{'a' * 64}", "ccfVersion": "7.0.34"}
 COMMAND = ["/app/bank", "--data", "$(DATA)/$(UNSET)/$$(DATA)"]
 SETTINGS = {
     "defaults": PLAIN,

@@ -24,7 +24,7 @@ from contract.services import copy_snapshots_to, newest_snapshot, open_service, 
 from contract.versions import DEV5, DEV7, FIRST, LATEST, LTS, interfaces
 from integration.operator_member import secret_of
 from simulator import merkle, quote, snapshots
-from simulator.exits import ABORT, NodeExit
+from simulator.exits import INTERNAL_ERROR, NodeExit
 from simulator.versions import Build, LedgerSignMode
 
 pytestmark = pytest.mark.extended
@@ -195,7 +195,7 @@ class TestJoining:
         await until(lambda: service.caught_up_with(joiner))
         assert joiner.node.startup_seqno == seqno
 
-    @pytest.mark.parametrize("version", [FIRST, pytest.param(LATEST, id="the abort is inferred")])
+    @pytest.mark.parametrize("version", [FIRST, LATEST])
     async def test_join_target_certificate_must_match_its_address_since_7_0_8(
         self, sandbox: Sandbox, version: str
     ) -> None:
@@ -207,7 +207,7 @@ class TestJoining:
         if version == FIRST:
             await sandbox.serving(joiner)
         else:
-            assert (await joiner.node.wait()).code == ABORT
+            assert (await joiner.node.wait()).code == INTERNAL_ERROR
 
     @pytest.mark.parametrize("version", [FIRST, LATEST])
     async def test_unresponsive_pending_nodes_expire_since_7_0_16(self, sandbox: Sandbox, version: str) -> None:
@@ -471,7 +471,7 @@ class TestSignMode:
         joiner = await sandbox.join("n1", service, build=dual)
         if mode is LedgerSignMode.COSE_ONLY:
             ended = await joiner.node.wait()
-            assert (ended.code, "Dual signing mode" in ended.reason) == (ABORT, True)
+            assert (ended.code, "Dual signing mode" in ended.reason) == (INTERNAL_ERROR, True)
         else:
             await until(lambda: is_pending(service, joiner))
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-LTS, DEV5, DEV7, FIRST, LATEST = "6.0.28", "7.0.0-dev5", "7.0.0-dev7", "7.0.0", "7.0.24"
+LTS, DEV5, DEV7, FIRST, LATEST = "6.0.28", "7.0.0-dev5", "7.0.0-dev7", "7.0.0", "7.0.34"
 
 
 def interfaces(host: str, *features: str) -> dict[str, Any]:

@@ -10,7 +10,7 @@ from integration.world.world import World
 async def test_a_network_deleted_and_created_again_is_recovered_from_its_volumes(world: World) -> None:
     """The ledger has COSE signatures only. `test_restored_objects.py` adopts one with both kinds of signature."""
     await world.operator()
-    await world.open(image="registry.example/ccf-simulator:7.0.24_CoseOnly", ccfVersion=None)
+    await world.open(image="registry.example/ccf-simulator:7.0.34_CoseOnly", ccfVersion=None)
     for _ in range(3):
         await world.write()
     await world.delete()

@@ -520,7 +520,7 @@ async def proposals(at: Workstation) -> list[dict[str, Any]]:
 @pytest.mark.extended
 async def test_volumes_with_a_cose_only_ledger_are_adopted_and_opened(at: Workstation) -> None:
     world = at.world
-    await at.started_and_open("alice", nodes=1, image="registry.example/ccf-simulator:7.0.24_CoseOnly", ccfVersion=None)
+    await at.started_and_open("alice", nodes=1, image="registry.example/ccf-simulator:7.0.34_CoseOnly", ccfVersion=None)
     await world.delete()
     await world.watch.until("the end of the network and its pods", lambda s: s.gone and not s.pods)
     await collect_garbage(world)

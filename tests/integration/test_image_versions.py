@@ -24,7 +24,7 @@ async def test_ccf_7_0_field_in_the_spec_does_not_block_the_recovery_of_a_6_0_ne
 
 async def test_older_ccf_image_is_not_used_even_for_recovery_until_downgrades_are_allowed(world: World) -> None:
     await world.operator()
-    await world.open(ccfVersion=None, image="registry.example/ccf-simulator:7.0.24")
+    await world.open(ccfVersion=None, image="registry.example/ccf-simulator:7.0.34")
     await world.write()
     await world.watch.until("what the nodes are made of is on record", lambda s: "currentRevision" in s.status)
     await world.api.patch(world.path, {"spec": {"image": "registry.example/ccf-simulator:7.0.0"}})
@@ -32,7 +32,7 @@ async def test_older_ccf_image_is_not_used_even_for_recovery_until_downgrades_ar
     world.kubelet.kill(*world.majority())
     await world.recovered()
     await world.assert_no_data_loss()
-    assert {node["imageVersion"] for node in world.watch.status["nodes"]} == {"7.0.24"}
+    assert {node["imageVersion"] for node in world.watch.status["nodes"]} == {"7.0.34"}
 
     await world.api.patch(world.path, {"spec": {"rollout": {"allowDowngrade": True}}})
     await world.watch.until(

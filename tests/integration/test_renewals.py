@@ -20,7 +20,7 @@ from integration.operator_member import RENEWAL_WITHOUT_VOTE, SPEC, change_const
 from integration.orphaned_volumes import adoptable_volumes
 
 SNAPSHOTS_NEED_VOTES = ('  "trigger_snapshot",\n', "")
-WITH_REQUESTS, WITHOUT_REQUESTS = "7.0.24", "6.0.28"
+WITH_REQUESTS, WITHOUT_REQUESTS = "7.0.34", "6.0.28"
 """Versions of CCF that can and cannot create a snapshot without a proposal."""
 
 

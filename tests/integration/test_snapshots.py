@@ -120,7 +120,7 @@ async def test_new_volumes_join_a_service_that_was_recovered_from_a_snapshot(wor
 async def test_operator_without_a_member_requests_timed_snapshots_from_the_primary(world: World) -> None:
     """The node was planned before the spec had an interval, so it takes no timed snapshots automatically."""
     await world.operator()
-    await world.open(nodes=1, image="registry.example/ccf-simulator:7.0.24", ccfVersion="7.0.24")
+    await world.open(nodes=1, image="registry.example/ccf-simulator:7.0.34", ccfVersion="7.0.24")
     await world.api.patch(world.path, {"spec": {"snapshots": {"timeInterval": "1s"}}})
     first = await world.watch.until("one is asked for", lambda s: s.status.get("requestedSnapshot"))
     for _ in range(LEAST):

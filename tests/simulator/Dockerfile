@@ -21,11 +21,11 @@ RUN chmod -R u=rwX,go=rX /opt/ccf-simulator/simulator && \
     install -D -m 755 /opt/ccf-simulator/simulator/js_generic /opt/ccf/bin/js_generic
 # The binary is named cchost in CCF 6 and earlier.
 RUN ln -s js_generic /opt/ccf/bin/cchost
-ARG CCF_VERSION=7.0.24
+ARG CCF_VERSION=7.0.34
 ARG SIGN_MODE=Dual
 RUN printf '{"version": "%s", "sign_mode": "%s"}' "${CCF_VERSION}" "${SIGN_MODE}" > /opt/ccf-simulator/build.json && \
     echo "# ${CCF_VERSION} ${SIGN_MODE}" >> /opt/ccf/bin/js_generic && \
-    PYTHONPATH=/opt/ccf-simulator /opt/ccf/bin/js_generic --version
+    PYTHONPATH=/opt/ccf-simulator /opt/ccf/bin/js_generic --version --config unused.json
 
 FROM ${BASE}
 LABEL org.opencontainers.image.title="ccf-simulator" \

@@ -12,10 +12,11 @@ import signal
 import sys
 import time
 from pathlib import Path
+from typing import NoReturn
 
 from simulator import quote
-from simulator.config import Config, ConfigError, parse
-from simulator.exits import ABORT, ABORT_OF_PROCESS_1, FatalError, NodeExit, TaskFailure, abort
+from simulator.config import Config, ConfigError, InvalidSetting, parse
+from simulator.exits import ABORT, ABORT_OF_PROCESS_1, BAD_START, NodeExit, abort, refusal
 from simulator.faults import Faults
 from simulator.node import SimulatedNode
 from simulator.units import seconds
@@ -56,13 +57,13 @@ def main(build: Build | None = None) -> None:
             return
         logging.info("Environment: %s\n", json.dumps(dict(os.environ), indent=2, sort_keys=True))
         reason = asyncio.run(_run(config))
+    except InvalidSetting as error:
+        reason = refusal(build, BAD_START, str(error), suffix=". Exiting.")
     except ConfigError as error:
         reason = abort(str(error))
     except NodeExit as error:
         reason = error
-    if isinstance(reason, FatalError) and build.has(Behaviour.FATAL_ERRORS_SHUT_DOWN_INFERRED):
-        reason = reason.after_shutdown()
-    _exit_process(reason, build)
+    _exit_process(reason)
 
 
 def _arguments(build: Build) -> argparse.Namespace:
@@ -79,15 +80,19 @@ def _arguments(build: Build) -> argparse.Namespace:
     try:
         arguments, unknown = parser.parse_known_args()
     except argparse.ArgumentError as error:
-        print(error, file=sys.stderr)
-        sys.exit(105)  # CLI11's ValidationError
-    if unknown:
-        print(f"The following arguments were not expected: {' '.join(unknown)}", file=sys.stderr)
-        sys.exit(109)  # CLI11's ExtrasError
-    if arguments.config is None and not arguments.version:
-        print("--config is required", file=sys.stderr)
-        sys.exit(106)  # CLI11's RequiredError
+        _refuse_arguments(105, str(error))  # CLI11's ValidationError
+    needs_config = not arguments.version or build.has(Behaviour.VERSION_NEEDS_CONFIG)
+    if arguments.config is None and needs_config:
+        _refuse_arguments(106, "--config is required")  # CLI11's RequiredError
+    if unknown and not arguments.version:
+        subject = "argument was" if len(unknown) == 1 else "arguments were"
+        _refuse_arguments(109, f"The following {subject} not expected: {' '.join(unknown)}")  # CLI11's ExtrasError
     return arguments
+
+
+def _refuse_arguments(code: int, message: str) -> NoReturn:
+    print(message, "Run with --help for more information.", sep="\n", file=sys.stderr)
+    sys.exit(code)
 
 
 def _read(path: Path, patience: float, build: Build) -> Config:
@@ -100,6 +105,8 @@ def _read(path: Path, patience: float, build: Build) -> Config:
             return parse(text, build=build)
         except OSError as error:
             problem = ConfigError(f"Could not find configuration file {path}: {error.strerror}")
+        except InvalidSetting:
+            raise
         except ConfigError as error:
             problem = error
         if time.monotonic() >= deadline:
@@ -118,7 +125,7 @@ def _use_working_directory() -> None:
 
 async def _run(config: Config) -> NodeExit:
     _use_working_directory()
-    node = SimulatedNode(config, faults=Faults.from_environment())
+    node = SimulatedNode(config, faults=Faults.from_environment(), environment=os.environ)
     loop = asyncio.get_running_loop()
     stopping: set[asyncio.Task[None]] = set()
 
@@ -130,8 +137,11 @@ async def _run(config: Config) -> NodeExit:
             stop()
             return
         node.handle_stop_notice()
-        # A second SIGTERM gets the default action, which process 1 of a container ignores.
-        loop.remove_signal_handler(signal.SIGTERM)
+        if config.build.has(Behaviour.SECOND_SIGTERM_STOPS):
+            loop.add_signal_handler(signal.SIGTERM, stop)
+        else:
+            # A second SIGTERM gets the default action, which process 1 of a container ignores.
+            loop.remove_signal_handler(signal.SIGTERM)
 
     loop.add_signal_handler(signal.SIGTERM, terminate)
     loop.add_signal_handler(signal.SIGHUP, stop)
@@ -140,26 +150,21 @@ async def _run(config: Config) -> NodeExit:
     return await node.wait()
 
 
-def report_exit(reason: NodeExit, build: Build) -> None:
+def _report_exit(reason: NodeExit) -> None:
     """Write why the node exits to the log and to standard error."""
-    if not isinstance(reason, TaskFailure):
-        logging.error(reason.reason)
-        sys.stdout.flush()
-        print(reason.stderr, file=sys.stderr, flush=True)
-    elif build.has(Behaviour.FATAL_MESSAGES_ON_STDERR_INFERRED):
-        print(reason.reason, reason.STACK_TRACE, sep="\n", file=sys.stderr, flush=True)
-    else:
-        logging.critical(reason.reason)
-        logging.critical(reason.STACK_TRACE)
-    sys.stdout.flush()
+    for line in reason.lines:
+        if line.level == "stderr":
+            print(line.text, file=sys.stderr, flush=True)
+        else:
+            logging.log(_LEVELS[line.level.capitalize()], line.text)
 
 
-def _exit_process(reason: NodeExit, build: Build) -> None:
+def _exit_process(reason: NodeExit) -> None:
     """Exit the process immediately without any cleanup, as CCF does."""
     if reason.code == 0:
         sys.stdout.flush()
         os._exit(0)
-    report_exit(reason, build)
+    _report_exit(reason)
     if reason.code != ABORT:
         os._exit(reason.code)
     if os.getpid() == 1:

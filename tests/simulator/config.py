@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -16,6 +17,10 @@ from simulator.versions import Behaviour, Build
 
 class ConfigError(Exception):
     """An error that CCF does not catch, so it aborts with exit code 134."""
+
+
+class InvalidSetting(ConfigError):
+    """A value that matches the schema, but that CCF refuses. It exits with code 105."""
 
 
 class BadThreshold(Exception):
@@ -101,6 +106,7 @@ class JoinCommand:
     follow_redirect: bool
     fetch_recent_snapshot: bool
     fetch: SnapshotFetch
+    transparent_statement: Path | None
 
 
 @dataclass(frozen=True)
@@ -142,6 +148,8 @@ class Config:
     signature_tx_count: int = 5000
     signature_delay: float = 1.0
     max_uncommitted: int = 10000
+    max_pending_append_bytes: int = 0
+    """0 disables the limit."""
     max_transaction_size: int = 32 << 20
     tick: float = 0.01
     node_certificate_file: Path = Path("nodecert.pem")
@@ -173,9 +181,11 @@ def parse(text: str, base: Path = Path(), build: Build | None = None) -> Config:
         raise ConfigError(f"Error parsing configuration file: {error}") from error
     try:
         check(raw, schema_of(build.version))
-        return _config(raw, base, build)
+        config = _config(raw, base, build)
     except (SchemaError, ValueError) as error:
         raise ConfigError(f"Error validating JSON schema: {error}") from error
+    _check_settings(config)
+    return config
 
 
 def _config(raw: Mapping[str, Any], base: Path, build: Build) -> Config:
@@ -190,6 +200,7 @@ def _config(raw: Mapping[str, Any], base: Path, build: Build) -> Config:
     idle = raw.get("idle_connection_timeout", "60s")
     if build.has(Behaviour.TRANSACTIONS_FIT_MESSAGES):
         _check_sizes(ledger, raw.get("memory", {}), 0 if build.has(Behaviour.TRANSACTIONS_FIT_READS) else 2048)
+    pending_bytes = ledger.get("max_pending_append_bytes", raw.get("memory", {}).get("circuit_size", "16MB"))
     expire = "1h" if build.has(Behaviour.PENDING_NODES_EXPIRE) else "0s"
 
     def path(value: str | None) -> Path | None:
@@ -212,6 +223,7 @@ def _config(raw: Mapping[str, Any], base: Path, build: Build) -> Config:
         read_only_ledgers=tuple(base / one for one in ledger.get("read_only_directories", ())),
         chunk_size=size(ledger.get("chunk_size", "5MB")),
         max_transaction_size=size(ledger.get("max_transaction_size", "32MB")),
+        max_pending_append_bytes=size(pending_bytes) if build.has(Behaviour.LEDGER_BACKLOG_PUSHES_BACK) else 0,
         snapshots_directory=base / snapshots.get("directory", "snapshots"),
         snapshot_tx_count=snapshots.get("tx_count", 10_000),
         snapshot_min_tx_count=snapshots.get("min_tx_count", 2),
@@ -276,6 +288,7 @@ def _command(raw: Mapping[str, Any], base: Path) -> StartCommand | JoinCommand |
             )
         case "Join":
             join = raw["join"]
+            statement = join.get("host_data_transparent_statement_path")
             return JoinCommand(
                 Address.parse(join["target_rpc_address"]),
                 seconds(join.get("retry_timeout", "1000ms")),
@@ -286,6 +299,7 @@ def _command(raw: Mapping[str, Any], base: Path) -> StartCommand | JoinCommand |
                     seconds(join.get("fetch_snapshot_retry_interval", "1000ms")),
                     size(join.get("fetch_snapshot_max_size", "10GB")),
                 ),
+                None if statement is None else base / statement,
             )
         case _:
             recover = raw["recover"]
@@ -314,7 +328,27 @@ def _check_sizes(ledger: Mapping[str, Any], memory: Mapping[str, Any], overhead:
     largest = ledger.get("max_transaction_size", "32MB")
     limit = ledger.get("max_read_size", memory.get("max_msg_size", "64MB"))
     if size(largest) + overhead > size(limit):
-        raise ConfigError(f"ledger.max_transaction_size ({largest}) does not fit into a read of {limit}")
+        raise InvalidSetting(
+            f"ledger.max_read_size ({size(limit)}) must be nonzero and at least ledger.max_transaction_size "
+            f"({size(largest)}) so a single ledger entry fits in a ledger range read"
+        )
+
+
+def _check_settings(config: Config) -> None:
+    if config.build.has(Behaviour.CONNECTION_TIMEOUT_IS_CHECKED) and config.client_connection_timeout < 0.001:
+        raise InvalidSetting("client_connection_timeout must be at least 1ms")
+    if config.build.has(Behaviour.ENDPOINT_PATTERNS_ARE_CHECKED):
+        for interface in config.interfaces.values():
+            for pattern in interface.accepted_endpoints or ():
+                _check_pattern(interface, pattern)
+
+
+def _check_pattern(interface: Interface, pattern: str) -> None:
+    try:
+        re.compile(pattern)
+    except re.PatternError as error:
+        where = f"RPC interface '{interface.name}'"
+        raise InvalidSetting(f"Invalid accepted_endpoints pattern '{pattern}' for {where}: {error}") from error
 
 
 def _member(raw: Mapping[str, Any], base: Path) -> MemberFiles:

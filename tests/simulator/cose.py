@@ -37,6 +37,10 @@ class Message:
     envelope: bytes
     """The whole message as sent."""
 
+    @property
+    def signed_bytes(self) -> bytes:
+        return _to_be_signed(self.protected, self.payload)
+
 
 def decode(raw: bytes) -> Message:
     """Decode a tagged COSE_Sign1 with its payload attached. Raises Malformed."""
@@ -103,9 +107,12 @@ def is_signed(
     if len(signature) != 2 * half:
         return False
     r, s = (int.from_bytes(part, "big") for part in (signature[:half], signature[half:]))
-    signed = cbor.encode(["Signature1", protected, b"", payload])
     try:
-        key.verify(encode_dss_signature(r, s), signed, ec.ECDSA(digest))
+        key.verify(encode_dss_signature(r, s), _to_be_signed(protected, payload), ec.ECDSA(digest))
     except InvalidSignature:
         return False
     return True
+
+
+def _to_be_signed(protected: bytes, payload: bytes) -> bytes:
+    return cbor.encode(["Signature1", protected, b"", payload])

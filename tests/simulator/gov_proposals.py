@@ -11,6 +11,7 @@ from simulator.cose import Message
 from simulator.gov_tables import (
     COSE_HISTORY,
     COSE_RECENT_PROPOSALS,
+    COSE_RECENT_PROPOSALS_V2,
     PROPOSALS,
     PROPOSALS_INFO,
     SERVICE_CONFIG,
@@ -22,6 +23,7 @@ from simulator.gov_tables import constitution as constitution_of
 from simulator.gov_types import Call, GovError, NodeHooks, Response
 from simulator.javascript import Access, Script, ScriptError
 from simulator.kv import Tx
+from simulator.versions import Behaviour
 
 DEFAULT_WINDOW = 100
 LATEST_CREATED_AT = 9_999_999_999
@@ -29,7 +31,8 @@ LATEST_CREATED_AT = 9_999_999_999
 
 def create(call: Call) -> Response:
     tx, message = call.tx, call.signed
-    digest = hashlib.sha256(message.signature).digest()
+    by_content = call.hooks.has(Behaviour.REPLAYS_IGNORE_THE_SIGNATURE)
+    digest = hashlib.sha256(message.signed_bytes if by_content else message.signature).digest()
     proposal_id = hashlib.sha256(call.hooks.state_root(tx) + digest).hexdigest()
     source = _constitution(tx, "proposals")
     proposal = message.payload.decode("utf-8", "replace")
@@ -40,7 +43,7 @@ def create(call: Call) -> Response:
     info: dict[str, Any] = {"proposer_id": message.kid, "state": "Open", "ballots": {}}
     write_json(tx, PROPOSALS_INFO, info, proposal_id.encode())
     _record(tx, message)
-    _check_replay(tx, message, digest, proposal_id)
+    _check_replay(tx, message, proposal_id, by_content=by_content)
     return Response.from_json(
         200, _format_proposal(proposal_id, _resolve(tx, call.hooks, proposal_id, proposal, info, source))
     )
@@ -187,26 +190,35 @@ def _validate(tx: Tx, source: str, proposal: str, hooks: NodeHooks) -> None:
         raise GovError(400, "ProposalFailedToValidate", f"Proposal failed to validate: {reason}")
 
 
-def _check_replay(tx: Tx, message: Message, digest: bytes, proposal_id: str) -> None:
-    """Reject a replayed message, or one older than the median of the recent messages. Otherwise, record it."""
-    created_at = message.created_at
-    if created_at > LATEST_CREATED_AT:
+def _check_replay(tx: Tx, message: Message, proposal_id: str, *, by_content: bool) -> None:
+    """Reject a replayed message, or one older than the median of the recent messages. Otherwise, record it.
+
+    Every release keeps a window of signatures. With `by_content`, a second table has the same proposals' signed bytes.
+    """
+    if message.created_at > LATEST_CREATED_AT:
         raise GovError(400, "InvalidCreatedAt", "Header parameter created_at value is too large")
-    stamp = f"{created_at:010d}"
-    key = f"{stamp}:{digest.hex()}"
-    known = [row.decode() for row, _ in sorted(tx.items(COSE_RECENT_PROPOSALS))]
-    if key in known:
-        before = read_json(tx, COSE_RECENT_PROPOSALS, key.encode())
-        raise GovError(400, "ProposalReplay", f"Proposal submission replay, already exists as proposal {before}")
-    if known:
-        oldest = known[len(known) // 2].split(":")[0]
-        if stamp < oldest:
-            reason = f"Proposal created too long ago, created_at must be greater than {oldest}"
-            raise GovError(400, "ProposalCreatedTooLongAgo", reason)
+    stamp = f"{message.created_at:010d}"
+    identified_by = {COSE_RECENT_PROPOSALS: message.signature}
+    if by_content:
+        identified_by[COSE_RECENT_PROPOSALS_V2] = message.signed_bytes
+    keys = {table: f"{stamp}:{hashlib.sha256(data).hexdigest()}".encode() for table, data in identified_by.items()}
+    for table, key in keys.items():
+        if (before := read_json(tx, table, key)) is not None:
+            raise GovError(400, "ProposalReplay", f"Proposal submission replay, already exists as proposal {before}")
+    known = sorted(key for key, _ in tx.items(COSE_RECENT_PROPOSALS))
+    if known and stamp < (median := known[len(known) // 2].decode().partition(":")[0]):
+        bound = f"at least {median}" if by_content else f"greater than {median}"
+        raise GovError(400, "ProposalCreatedTooLongAgo", f"Proposal created too long ago, created_at must be {bound}")
     window = (read_json(tx, SERVICE_CONFIG) or {}).get("recent_cose_proposals_window_size", DEFAULT_WINDOW)
-    write_json(tx, COSE_RECENT_PROPOSALS, proposal_id, key.encode())
-    for row in known[: max(0, len(known) - (window - 1))]:
-        tx.remove(COSE_RECENT_PROPOSALS, row.encode())
+    for key in known[: max(0, len(known) - (window - 1))]:
+        tx.remove(COSE_RECENT_PROPOSALS, key)
+    if by_content:
+        retained = {proposal for _, proposal in tx.items(COSE_RECENT_PROPOSALS)}
+        for key, proposal in list(tx.items(COSE_RECENT_PROPOSALS_V2)):
+            if proposal not in retained:
+                tx.remove(COSE_RECENT_PROPOSALS_V2, key)
+    for table, key in keys.items():
+        write_json(tx, table, proposal_id, key)
 
 
 def _remove_other_resolved(tx: Tx, proposal_id: str) -> None:

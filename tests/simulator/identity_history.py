@@ -25,6 +25,7 @@ Service = Mapping[str, Any]
 class IdentityHistory:
     """The result of one node's search."""
 
+    is_complete: bool = False
     given_up: bool = False
 
     async def fetch(self, ledger: LedgerDirectory, service: Service, how: IdentityHistoryFetch) -> None:
@@ -37,6 +38,7 @@ class IdentityHistory:
             except LedgerError:
                 await asyncio.sleep(how.retry_interval)
             else:
+                self.is_complete = True
                 return
         self.given_up = True
 

@@ -6,7 +6,7 @@ import asyncio
 import base64
 import json
 import ssl
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -14,6 +14,8 @@ from simulator import http1
 from simulator.config import Address, JoinCommand
 from simulator.exits import fatal_error
 from simulator.http1 import Request, Response
+from simulator.proxy import Connector
+from simulator.versions import Behaviour, Build
 
 
 @dataclass(frozen=True)
@@ -26,6 +28,7 @@ class Joined:
     ledger_secrets: Mapping[int, bytes]
     public_only: bool
     recovered_up_to: int  # The last signature that the service recovered from, or 0 outside a recovery.
+    snapshot_signers: Sequence[str] | None  # The services that may have signed the joiner's snapshot, if it is known.
 
 
 class Joiner:
@@ -39,14 +42,16 @@ class Joiner:
         self,
         command: JoinCommand,
         body: Callable[[], Mapping[str, Any]],
-        context: ssl.SSLContext,
+        connector: Connector,
         *,
+        build: Build,
         fetch: Callable[[Address], Awaitable[None]] | None,
         log: Callable[[str], None],
     ) -> None:
         self._command = command
         self._body = body
-        self._context = context
+        self._connector = connector
+        self._build = build
         self._fetch = fetch
         self._log = log
 
@@ -68,24 +73,37 @@ class Joiner:
                 target, hops = http1.location(response, target)[0], hops + 1
                 response = await self._exchange(target, request)
         except ssl.SSLCertVerificationError as error:
-            why = f"certificate verification failed: {error.verify_message}"
-            raise fatal_error(f"Early error when joining: {why}") from error
+            raise fatal_error(self._build, self._distrust(target, error)) from error
         except (OSError, TimeoutError) as error:
-            self._log(f"Could not reach {target}, will try again: {error or type(error).__name__}")
+            self._log(f"Transient error contacting {target} to join: {error!r}. The join timer will retry.")
             return None
         if 400 <= response.status < 500:
             await self._refused(target, response)
             return None
         if response.status != 200:
-            self._log(f"Join request to {target} returned {response.status}, will try again")
+            self._log(f"An error occurred while joining the network: HTTP status {response.status} {response.body!r}")
             return None
         return self._outcome(json.loads(response.body))
+
+    def _distrust(self, target: Address, error: ssl.SSLCertVerificationError) -> str:
+        """Describe a certificate that does not verify. libcurl has the same words for every cause."""
+        if not self._build.has(Behaviour.JOINS_USE_LIBCURL):
+            return f"Early error when joining: certificate verification failed: {error.verify_message}"
+        return (
+            f"Early error when joining existing network at {target}: TLS certificate trust check failed: "
+            "SSL peer certificate or SSH remote key was not OK (60). Shutting down node gracefully..."
+        )
 
     async def _refused(self, target: Address, response: Response) -> None:
         """Fetch a newer snapshot if that resolves the refusal. Otherwise, raise NodeExit."""
         reason = response.body.decode(errors="replace")
         if self._fetch is None or "StartupSeqnoIsOld" not in reason:
-            raise fatal_error(f"Join request to {target} returned {response.status}: {reason}")
+            raise fatal_error(
+                self._build,
+                f"Join request to {target} returned {response.status} Bad Request: {reason}. "
+                "Shutting down node gracefully.",
+                f"Join request to {target} returned HTTP status {response.status}",
+            )
         self._log(f"Join request to {target} was refused, fetching a newer snapshot: {reason}")
         await self._fetch(target)
 
@@ -102,11 +120,12 @@ class Joiner:
             {int(version): base64.b64decode(key) for version, key in network["ledger_secrets"].items()},
             network["public_only"],
             network["last_recovered_signed_idx"],
+            network.get("snapshot_signers"),
         )
 
     async def _exchange(self, target: Address, request: Request) -> Response:
         async with asyncio.timeout(5):
-            reader, writer = await asyncio.open_connection(target.host, target.port, ssl=self._context)
+            reader, writer = await self._connector.connect(target)
             try:
                 return await http1.ask(reader, writer, request)
             finally:

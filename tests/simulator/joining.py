@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import base64
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol
 
 from simulator import identity, nodes_table, snapshots
 from simulator.config import Config
 from simulator.gov_tables import NODES, SERVICE_INFO, read_json, write_json
+from simulator.identity_history import IdentityHistory, service_at
 from simulator.kv import Tx, TxID
+from simulator.ledger import LedgerDirectory
 from simulator.nodes_table import NodeInfo
 from simulator.versions import Behaviour, Build, LedgerSignMode
 
@@ -34,6 +36,11 @@ class Host(Protocol):
     state: str
 
     config: Config
+    identity_history: IdentityHistory
+    recovered_services: Sequence[str]
+
+    @property
+    def ledger(self) -> LedgerDirectory: ...
 
     @property
     def startup_seqno(self) -> int: ...
@@ -77,7 +84,7 @@ def accept(tx: Tx, host: Host, asked: Mapping[str, Any]) -> Outcome:
         raise JoinRefused(500, "InternalError", "No service is available to accept new node.")
     row = nodes_table.row(tx, applicant.node_id)
     if row is not None:
-        return _answer_known_node(tx, host, applicant.node_id, row, info)
+        return _answer_known_node(tx, host, applicant.node_id, row, info, asked["startup_seqno"])
     if not host.can_write():
         raise NotPrimary
     if asks_later:
@@ -89,7 +96,7 @@ def accept(tx: Tx, host: Host, asked: Mapping[str, Any]) -> Outcome:
         nodes_table.admit(tx, applicant, "Trusted", ledger_secret_seqno=version)
         endorsed = host.endorse(applicant.csr, identity.Validity.of(applicant.certificate))
         nodes_table.set_endorsed_certificate(tx, applicant.node_id, endorsed)
-        return Outcome(_trusted(tx, host, applicant.node_id, info), True)
+        return Outcome(_trusted(tx, host, applicant.node_id, info, asked["startup_seqno"]), True)
     nodes_table.admit(tx, applicant, "Pending")
     host.record_join_request(applicant.node_id)
     return Outcome({"node_id": applicant.node_id, "node_status": "Pending"}, True)
@@ -113,9 +120,11 @@ def _check_start(host: Host, asked: Mapping[str, Any]) -> None:
         )
 
 
-def _answer_known_node(tx: Tx, host: Host, node_id: str, row: Mapping[str, Any], info: Mapping[str, Any]) -> Outcome:
+def _answer_known_node(
+    tx: Tx, host: Host, node_id: str, row: Mapping[str, Any], info: Mapping[str, Any], startup_seqno: int
+) -> Outcome:
     if row["status"] == "Trusted":
-        return Outcome(_trusted(tx, host, node_id, info), False)
+        return Outcome(_trusted(tx, host, node_id, info, startup_seqno), False)
     if row["status"] == "Pending":
         if host.config.build.has(Behaviour.PENDING_NODES_EXPIRE) and not host.can_write():
             raise NotPrimary  # only the primary records retries
@@ -151,7 +160,7 @@ def _check_sign_mode(host: Host, asked: Mapping[str, Any]) -> None:
         raise JoinRefused(400, "InvalidInput", reason)
 
 
-def _trusted(tx: Tx, host: Host, node_id: str, info: Mapping[str, Any]) -> dict[str, Any]:
+def _trusted(tx: Tx, host: Host, node_id: str, info: Mapping[str, Any], startup_seqno: int) -> dict[str, Any]:
     secrets = {str(version): base64.b64encode(key).decode() for version, key in host.secrets_for_joiner().items()}
     recovered = TxID.parse(info["current_service_create_txid"]).seqno - 1
     public_only = host.state != "PartOfNetwork"
@@ -163,10 +172,30 @@ def _trusted(tx: Tx, host: Host, node_id: str, info: Mapping[str, Any]) -> dict[
             "ledger_secrets": secrets,
             "public_only": public_only,
             "service_status": info["status"],
+            "snapshot_signers": _snapshot_signers(host, info, startup_seqno),
         },
         "node_id": node_id,
         "node_status": "Trusted",
     }
+
+
+def _snapshot_signers(host: Host, info: Mapping[str, Any], startup_seqno: int) -> Sequence[str] | None:
+    """Return the certificates of the services that may have signed a joiner's snapshot, or None if they are unknown.
+
+    CCF sends a chain of endorsements instead. Raises JoinRefused while the node still looks for earlier services.
+    """
+    if not host.config.build.has(Behaviour.JOINERS_AUTHENTICATE_SNAPSHOTS):
+        return None
+    if host.state != "PartOfNetwork":
+        return host.recovered_services or None
+    if not 0 < startup_seqno < TxID.parse(info["current_service_create_txid"]).seqno:
+        return [info["cert"]]
+    if host.identity_history.given_up:
+        return None
+    if not host.identity_history.is_complete:
+        reason = f"Snapshot endorsement chain is still loading for seqno {startup_seqno}"
+        raise JoinRefused(503, "NodeCannotHandleRequest", reason)
+    return [service_at(host.ledger, info, startup_seqno)["cert"]]
 
 
 def request_body(applicant: NodeInfo, startup_seqno: int, build: Build, snapshots_had: int) -> dict[str, Any]:

@@ -90,6 +90,11 @@ class LedgerDirectory:
         """Whether changes still wait for the disk. Only a `QueuedLedger` can be behind."""
         return False
 
+    @property
+    def is_backlogged(self) -> bool:
+        """Whether the entries that wait for the disk have reached their limit in bytes."""
+        return False
+
     def after_writes(self, action: Callable[[], None]) -> None:
         """Run `action` once all earlier changes are written."""
         action()

@@ -11,15 +11,15 @@ import logging
 import os
 import ssl
 import traceback
-from collections.abc import Callable, Coroutine, Mapping
+from collections.abc import Callable, Coroutine, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from random import Random
 from typing import Any
 
-from simulator import files, frontend, http1, identity, raft, secrets_table, startup, tls
+from simulator import exits, files, frontend, http1, identity, raft, secrets_table, startup, tls
 from simulator.config import Address, BackupFetch, Config, Interface, JoinCommand, RecoverCommand, StartCommand
-from simulator.exits import BAD_START, NO_SERVICE_CERTIFICATE, PID_FILE_EXISTS, NodeExit, TaskFailure, abort, disk_full
+from simulator.exits import BAD_START, PID_FILE_EXISTS, NodeExit, Uncaught, abort
 from simulator.faults import Faults
 from simulator.frontend import Frontend
 from simulator.gov_tables import SERVICE_INFO, read_json
@@ -42,6 +42,10 @@ from simulator.tls import Listener
 from simulator.transport import Credentials, ForwardFailed, Transport
 from simulator.versions import Behaviour
 
+_READS_LEDGER = "consensus::LedgerEnclave::get_entry_size(unsigned char const*, unsigned long)"
+_WRITES_LEDGER = "asynchost::LedgerFile::write_entry(unsigned char const*, unsigned long, bool)"
+"""The functions that a stack trace names."""
+
 
 class SimulatedNode:
     """Call `await start()`, then `await wait()` for the exit. `stop()` exits cleanly, and `kill()` acts like SIGKILL.
@@ -49,8 +53,16 @@ class SimulatedNode:
     `start` raises NodeExit if the node exits during startup. `faults` is the only source of injected faults.
     """
 
-    def __init__(self, config: Config, *, faults: Faults | None = None, random: Random | None = None) -> None:
+    def __init__(
+        self,
+        config: Config,
+        *,
+        faults: Faults | None = None,
+        random: Random | None = None,
+        environment: Mapping[str, str] | None = None,
+    ) -> None:
         self.config = config
+        self.environment = environment or {}
         self.faults = faults or Faults()
         self._random = random or Random()
         self.key = KeyPair.generate(config.node_certificate.curve)
@@ -63,6 +75,8 @@ class SimulatedNode:
         self.recovery_progress: tuple[int, int] | None = None
         self.started_from: Snapshot | None = None
         self.identity_history = IdentityHistory()
+        self.recovered_services: Sequence[str] = ()
+        """During a recovery, the certificates of the services since the snapshot that the recovery started from."""
         self.consensus: Participation | None = None
         self._listeners: dict[str, Listener] = {}
         self._tasks: set[asyncio.Task[None]] = set()
@@ -79,13 +93,12 @@ class SimulatedNode:
     async def start(self) -> None:
         self._exit = asyncio.get_running_loop().create_future()
         try:
-            await self._start()
+            self._create_pid_file()
+            await self._start_host()
+            self._start_node()
         except NodeExit:
             self.kill()
             raise
-        except LedgerError as error:
-            self.kill()
-            raise abort(str(error)) from error
 
     async def wait(self) -> NodeExit:
         """Wait for the node to exit, and return the reason. The exit code is 0 after `stop`."""
@@ -113,16 +126,22 @@ class SimulatedNode:
 
     def fail(self, error: BaseException) -> None:
         """Exit because of an error that is fatal in CCF."""
+        build = self.config.build
+        by_task = build.has(Behaviour.LEDGER_WRITTEN_BY_TASK)
         if isinstance(error, NodeExit):
             reason = error
+        elif isinstance(error, LedgerError) and by_task:
+            reason = exits.task_failure(build, "Committed ledger read", str(error), _READS_LEDGER)
         elif isinstance(error, LedgerError):
             reason = abort(str(error))
         elif isinstance(error, OSError) and error.errno == errno.ENOSPC:
             leads = self.consensus is not None and self.consensus.is_primary
-            if self.config.build.has(Behaviour.LEDGER_WRITTEN_BY_TASK):
-                reason = TaskFailure("Ledger operations", "Failed to write entry to ledger")
+            if by_task:
+                reason = exits.task_failure(
+                    build, "Ledger operations", "Failed to write entry to ledger", _WRITES_LEDGER
+                )
             else:
-                reason = disk_full("ccf::node_outbound" if leads else "::consensus::ledger_append")
+                reason = exits.disk_full("ccf::node_outbound" if leads else "::consensus::ledger_append")
         else:
             reason = abort("".join(traceback.format_exception(error)))
         self._finish(reason)
@@ -175,25 +194,12 @@ class SimulatedNode:
         for listener in self._listeners.values():
             listener.close()
 
-    async def _start(self) -> None:
+    async def _start_host(self) -> None:
+        """Open the ledger and the port for other nodes."""
         config = self.config
-        self._create_pid_file()
-        command = config.command
-        if isinstance(command, JoinCommand) and not config.service_certificate_file.exists():
-            raise NodeExit(
-                NO_SERVICE_CERTIFICATE, f"Could not read service certificate {config.service_certificate_file}"
-            )
-        if isinstance(command, StartCommand):
+        if isinstance(config.command, StartCommand):
             self._require_empty_ledgers()
-        is_queued = config.build.has(Behaviour.LEDGER_WRITTEN_BY_TASK)
-        open_ledger = partial(QueuedLedger, on_error=self.fail) if is_queued else LedgerDirectory
-        ledger = self._ledger = open_ledger(
-            config.ledger_directory,
-            config.read_only_ledgers,
-            chunk_size=config.chunk_size,
-            file_mode=config.file_mode,
-            sync_committed=config.build.has(Behaviour.COMMITTED_CHUNKS_ARE_SYNCED),
-        )
+        ledger = self._ledger = self._open_ledger()
         config.snapshots_directory.mkdir(exist_ok=True)
         self.encryption_key = await asyncio.to_thread(EncryptionKey)
         self.replica = Replica(self.node_id, self.key, self.encryption_key, ledger, config.build.sign_mode, self)
@@ -206,9 +212,39 @@ class SimulatedNode:
             on_forward=self._answer_forwarded,
         )
         self.links = Links(self._transport, ledger)
-        await self._listen()
+        try:
+            address = await self._transport.start()
+        except OSError as error:
+            raise exits.host_failure(config.build, f"Could not bind: {error}") from error
+        self._write(config.n2n_address_file, json.dumps({"node_to_node_interface": str(address)}))
+
+    def _open_ledger(self) -> LedgerDirectory:
+        config = self.config
+        queued = partial(QueuedLedger, on_error=self.fail, max_pending_bytes=config.max_pending_append_bytes)
+        open_ledger = queued if config.build.has(Behaviour.LEDGER_WRITTEN_BY_TASK) else LedgerDirectory
+        try:
+            return open_ledger(
+                config.ledger_directory,
+                config.read_only_ledgers,
+                chunk_size=config.chunk_size,
+                file_mode=config.file_mode,
+                sync_committed=config.build.has(Behaviour.COMMITTED_CHUNKS_ARE_SYNCED),
+            )
+        except LedgerError as error:
+            raise exits.host_failure(config.build, str(error)) from error
+
+    def _start_node(self) -> None:
+        try:
+            self._create_node()
+        except (Uncaught, LedgerError) as error:
+            caught = self.config.build.has(Behaviour.ERRORS_ARE_CAUGHT)
+            raise exits.startup_failure(self.config.build, str(error)) if caught else abort(str(error)) from error
+
+    def _create_node(self) -> None:
         if self._ended:
             return
+        config, command = self.config, self.config.command
+        self._listen()
         self._identify()
         self.state = "Initialized"
         self.faults.reach("listening")
@@ -219,10 +255,10 @@ class SimulatedNode:
                 work = self._no_op()
             case JoinCommand():
                 self.state = "Pending"
-                work = startup.join(self, command, config.service_certificate_file.read_text())
+                work = startup.join(self, command, startup.service_certificate_of(config))
             case RecoverCommand():
                 self.state = "ReadingPublicLedger"
-                work = startup.recover(self, command)
+                work = startup.recover(self, command, startup.previous_identity_of(config, command))
         for listener in self._listeners.values():
             listener.start()
         self.spawn(work)
@@ -232,7 +268,8 @@ class SimulatedNode:
         read_only = config.read_only_ledgers if config.build.has(Behaviour.START_REFUSES_READ_ONLY_LEDGERS) else ()
         for directory in (config.ledger_directory, *read_only):
             if not is_empty(directory):
-                raise NodeExit(BAD_START, f"On start, ledger directory should not exist or be empty ({directory})")
+                reason = f"On start, ledger directory should not exist or be empty ({directory})"
+                raise exits.refusal(config.build, BAD_START, reason)
 
     async def _no_op(self) -> None:
         return
@@ -244,18 +281,16 @@ class SimulatedNode:
                 with files.create(path, self.config.file_mode) as file:
                     file.write(pid.encode())
             except FileExistsError as error:
-                raise NodeExit(PID_FILE_EXISTS, f"PID file {path} already exists. Exiting.") from error
+                reason = f"PID file {path} already exists"
+                raise exits.refusal(self.config.build, PID_FILE_EXISTS, reason, suffix=". Exiting.") from error
 
-    async def _listen(self) -> None:
-        assert self._transport is not None
+    def _listen(self) -> None:
         try:
-            n2n = await self._transport.start()
             for name, interface in self.config.interfaces.items():
                 listener = self._listeners[name] = self._listener(interface)
                 listener.open()
         except OSError as error:
             raise abort(f"Could not bind: {error}") from error
-        self._write(self.config.n2n_address_file, json.dumps({"node_to_node_interface": str(n2n)}))
         addresses = {name: str(one.address) for name, one in self._listeners.items()}
         self._write(self.config.rpc_addresses_file, json.dumps(addresses))
 

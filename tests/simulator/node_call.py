@@ -9,9 +9,7 @@ from urllib.parse import parse_qsl
 from simulator import joining, nodes_table
 from simulator.config import Config, Interface
 from simulator.http1 import Request, Response
-from simulator.identity_history import IdentityHistory
 from simulator.kv import Store, Tx, TxID
-from simulator.ledger import LedgerDirectory
 from simulator.replica import Replica
 
 
@@ -51,13 +49,9 @@ class NodeView(joining.Host, Protocol):
     node_id: str
     config: Config
     replica: Replica
-    identity_history: IdentityHistory
 
     @property
     def store(self) -> Store: ...
-
-    @property
-    def ledger(self) -> LedgerDirectory: ...
 
     state: str
     stop_notice: bool

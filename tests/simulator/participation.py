@@ -56,6 +56,7 @@ class Participation:
             max_uncommitted=config.max_uncommitted,
             pre_votes=config.build.has(Behaviour.PRE_VOTE),
             keeps_unsigned=config.build.has(Behaviour.FOLLOWERS_KEEP_UNSIGNED_ENTRIES),
+            commits_early=config.build.has(Behaviour.COMMITS_BEFORE_RECONFIGURATION),
             nodes=replica.trusted(),
         )
 
@@ -77,7 +78,7 @@ class Participation:
 
     @property
     def at_capacity(self) -> bool:
-        return self._raft.at_capacity
+        return self._raft.at_capacity or self._replica.ledger.is_backlogged
 
     def configuration(self) -> Mapping[str, str]:
         return self._raft.configurations[-1].nodes if self._raft.configurations else {}
@@ -136,6 +137,8 @@ class Participation:
         try:
             message = raft_messages.decode(payload)
         except raft_messages.BadMessage:
+            return
+        if isinstance(message, raft_messages.AppendEntries) and self._replica.ledger.is_backlogged:
             return
         self._raft.receive(sender, message, self._now())
         self._handle_raft_events()

@@ -6,7 +6,8 @@ participating node has one Raft. A Pending node has none (CCF facts §0, §1.1, 
 CCF differs from textbook Raft in these ways:
 - Only signatures are committable, and logs are compared by their last signature.
 - A new leader drops its unsigned entries, and commits nothing until it has signed in its own view.
-- A commit needs a majority in every active configuration.
+- A commit needs a majority in every active configuration. From 7.0.25, only those up to the signature count
+  (`commits_early`).
 - A leader steps down within its view if no majority acknowledges it for one election timeout (CheckQuorum).
 - No state survives a restart, because a node never comes back.
 - From 7.0.0-dev6, a node that loses its leader stays in its view until a majority would vote for it (`pre_votes`).
@@ -176,6 +177,7 @@ class Raft:
         max_uncommitted: int = 10_000,
         pre_votes: bool = False,
         keeps_unsigned: bool = False,
+        commits_early: bool = False,
         nodes: Mapping[str, str] | None = None,
     ) -> None:
         """`nodes` are the nodes that are Trusted at the end of the log. An empty log has none."""
@@ -189,6 +191,7 @@ class Raft:
         self._max_uncommitted = max_uncommitted
         self._pre_votes = pre_votes
         self._keeps_unsigned = keeps_unsigned
+        self._commits_early = commits_early
 
         self._view = 0
         self._last = log.last
@@ -560,12 +563,19 @@ class Raft:
             self._send_entries(follower, 1)
 
     def _advance_commit(self) -> None:
-        if not self._configurations:
-            return
-        agreed = min(self._agreed(one) for one in self._configurations)
-        seqno = self._committable_up_to(agreed)
-        if seqno is not None and self._view_of(seqno) == self._view:
+        """A commit can end a configuration. Older releases notice that only at the next acknowledgement."""
+        while (seqno := self._highest_agreed_signature()) is not None and self._view_of(seqno) == self._view:
             self._commit_at(seqno)
+            if not self._commits_early or not self.is_leader:
+                return
+
+    def _highest_agreed_signature(self) -> int | None:
+        agreed = [(one.seqno, self._agreed(one)) for one in self._configurations]
+        for signature in reversed(self._committable):
+            needed = [held for start, held in agreed if start <= signature or not self._commits_early]
+            if needed and signature <= min(needed):
+                return signature
+        return None
 
     def _agreed(self, configuration: Configuration) -> int:
         """Return the highest seqno that a majority of the configuration holds."""

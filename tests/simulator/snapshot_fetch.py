@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import ssl
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
@@ -11,7 +10,9 @@ from pathlib import Path
 from simulator import files, http1, snapshots
 from simulator.config import Address, SnapshotFetch
 from simulator.http1 import Request, Response
+from simulator.proxy import Connector
 from simulator.snapshots import Accepts, UnprovenSnapshot
+from simulator.versions import Build
 
 _MAX_HOPS = 5
 
@@ -22,10 +23,11 @@ class NotFetched(Exception):
 
 @dataclass(frozen=True)
 class Fetcher:
-    """Downloads snapshots. `context` trusts only the service, and checks host names."""
+    """Downloads snapshots. `connector` trusts only the service, and checks host names."""
 
     how: SnapshotFetch
-    context: ssl.SSLContext
+    connector: Connector
+    build: Build
     directory: Path
     file_mode: int
     accepts: Accepts
@@ -57,7 +59,7 @@ class Fetcher:
     def _keep(self, name: str, content: bytes) -> Path:
         if len(content) > self.how.max_size:
             raise NotFetched(f"{name} has {len(content)} bytes, more than {self.how.max_size}")
-        snapshots.read(content, name, self.accepts)
+        snapshots.read(content, name, self.build, self.accepts)
         path = self.directory / name
         with files.replaced(path, self.file_mode) as file:
             file.write(content)
@@ -66,7 +68,7 @@ class Fetcher:
 
     async def _ask(self, target: Address, path: str) -> Response:
         async with asyncio.timeout(30):
-            reader, writer = await asyncio.open_connection(target.host, target.port, ssl=self.context)
+            reader, writer = await self.connector.connect(target)
             try:
                 return await http1.ask(reader, writer, Request("GET", path, {}))
             finally:

@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Any
 
 from simulator import receipts
-from simulator.exits import NodeExit
+from simulator.exits import NodeExit, unreadable_file
 from simulator.kv import Store, TxID
 from simulator.ledger_crypto import open_sealed, seal
 from simulator.ledger_format import (
@@ -30,7 +30,7 @@ from simulator.ledger_format import (
     MalformedEntry,
     entry_size,
 )
-from simulator.receipts import Receipt
+from simulator.receipts import NodeReceipt, Receipt
 from simulator.shares import EncryptedSecretsHistory
 from simulator.versions import Behaviour, Build
 
@@ -73,6 +73,7 @@ class Snapshot:
     public: tuple[Row, ...]
     private: tuple[bytes, bytes]
     """Tag and ciphertext."""
+    receipt: Receipt
 
     def load_public(self, store: Store, history: EncryptedSecretsHistory) -> None:
         """Load the public state into a new store. Private tables stay empty until `load_private`."""
@@ -116,40 +117,55 @@ def committed(directory: Path) -> list[tuple[int, Path]]:
     return [(int(name[1]), it) for it in paths if (name := _COMMITTED.fullmatch(it.name)) and it.stat().st_size]
 
 
-def newest(directories: Iterable[Path], build: Build, accepts: Accepts = accept_any_receipt) -> Snapshot | None:
+def newest(
+    directories: Iterable[Path], build: Build, accepts: Accepts = accept_any_receipt, *, renames_in: Path | None = None
+) -> Snapshot | None:
     """Return the usable snapshot with the highest seqno, if there is one.
 
-    Raises NodeExit if a newer snapshot is unusable and this build does not fall back to an older one.
+    Raises NodeExit if a newer snapshot is unusable and this build does not fall back to an older one. An unusable
+    snapshot in the directory `renames_in` gets the suffix `.ignored`.
     """
     found = [one for directory in directories for one in committed(directory)]
     for seqno, path in sorted(found, reverse=True):
         try:
-            return read(path.read_bytes(), path.name, accepts)
+            return read(path.read_bytes(), path.name, build, accepts)
+        except OSError as error:
+            raise unreadable_file(build, path) from error
         except UnprovenSnapshot as error:
             broken = isinstance(error, BrokenSnapshot)
             if not build.has(Behaviour.SKIPS_BROKEN_SNAPSHOTS if broken else Behaviour.SKIPS_UNPROVEN_SNAPSHOTS):
                 raise NodeExit(BAD_SNAPSHOT, str(error)) from error
             log.error("Snapshot at %d cannot be used: %s. Looking for an older snapshot", seqno, error)
+            if path.parent == renames_in:
+                path.rename(f"{path}.ignored")
     return None
 
 
-def read(data: bytes, name: str, accepts: Accepts = accept_any_receipt) -> Snapshot:
+def read(data: bytes, name: str, build: Build, accepts: Accepts = accept_any_receipt) -> Snapshot:
     """Parse and verify the content of a snapshot file. Raises UnprovenSnapshot or BrokenSnapshot."""
+    receipt = verify(data, name, build, accepts)
+    return _parse(data[ENTRY_HEADER_SIZE : entry_size(data)], receipt)
+
+
+def verify(data: bytes, name: str, build: Build, accepts: Accepts = accept_any_receipt) -> Receipt:
+    """Return the receipt that proves a snapshot, which may be a real node's. Raises like `read`."""
     try:
         size = entry_size(data)
         receipt = receipts.read(data[size:])
         seqno = int(name.split("_")[1])
     except (ValueError, KeyError, IndexError, TypeError, MalformedEntry) as error:
         raise BrokenSnapshot(f"Error while reading snapshot {name}: {error}") from error
+    if isinstance(receipt, NodeReceipt) and build.has(Behaviour.ONLY_COSE_SNAPSHOT_RECEIPTS):
+        raise UnprovenSnapshot("Snapshot receipt is not a COSE_Sign1 receipt")
     digest = sha256(data[:size]).hexdigest()
     if digest != receipt.claims:
         raise UnprovenSnapshot(f"Snapshot digest ({digest}) does not match receipt claim ({receipt.claims})")
     if not accepts(receipt, seqno):
         raise UnprovenSnapshot("Previous service identity does not endorse the node identity that signed the snapshot")
-    return _parse(data[ENTRY_HEADER_SIZE:size])
+    return receipt
 
 
-def _parse(body: bytes) -> Snapshot:
+def _parse(body: bytes, receipt: Receipt) -> Snapshot:
     state = json.loads(body)
     leaves = base64.b64decode(state["leaves"])
     tag, cipher = state["private"]
@@ -160,6 +176,7 @@ def _parse(body: bytes) -> Snapshot:
         tuple((seqno, value) for seqno, value in state["secrets_history"]),
         tuple((name, key, seqno, value) for name, key, seqno, value in state["public"]),
         (base64.b64decode(tag), base64.b64decode(cipher)),
+        receipt,
     )
 
 

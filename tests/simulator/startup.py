@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -12,13 +13,14 @@ from simulator import create, joining, nodes_table, snapshots, tls
 from simulator.config import (
     Address,
     BadThreshold,
+    Config,
     ConfigError,
     JoinCommand,
     RecoverCommand,
     SnapshotFetch,
     StartCommand,
 )
-from simulator.exits import BAD_START, NodeExit, abort
+from simulator.exits import BAD_START, NodeExit, abort, fatal_error, refusal, startup_failure, unreadable_file
 from simulator.files import handling_write_errors
 from simulator.gov_tables import SERVICE_INFO, read_json
 from simulator.identity import KeyPair, Validity
@@ -26,6 +28,7 @@ from simulator.join_client import Joiner
 from simulator.kv import TxID
 from simulator.ledger_crypto import new_key
 from simulator.ledger_replay import PublicReplay
+from simulator.proxy import Connector
 from simulator.receipts import Receipt
 from simulator.service_identity import ServiceIdentity
 from simulator.service_lineage import services_before
@@ -46,7 +49,7 @@ def start(node: SimulatedNode, command: StartCommand) -> None:
         configuration = create.service_configuration(command, members)
         constitution = create.read_constitution(command)
     except BadThreshold as error:
-        raise NodeExit(BAD_START, str(error)) from error
+        raise refusal(node.config.build, BAD_START, str(error), suffix=". Exiting.") from error
     except (ConfigError, ValueError) as error:
         raise abort(str(error)) from error
     service = _new_service(node, command.service_subject, command.service_validity_days)
@@ -75,11 +78,14 @@ def start(node: SimulatedNode, command: StartCommand) -> None:
 async def join(node: SimulatedNode, command: JoinCommand, service_certificate: str) -> None:
     """Send join requests until the node is trusted, then run as a backup. Raises NodeExit."""
     build = node.config.build
+    authenticates = build.has(Behaviour.JOINERS_AUTHENTICATE_SNAPSHOTS)
     try:
         context = tls.joiner_context(service_certificate, node.self_signed.encode(), node.key.private_pem)
-        fetching = fetcher(node, command.fetch, service_certificate)
+        fetching = fetcher(node, command.fetch, service_certificate, checks_service=not authenticates)
     except OSError as error:
         raise abort(f"The service certificate does not parse: {error}") from error
+    if command.transparent_statement is not None and not command.transparent_statement.exists():
+        raise unreadable_file(build, command.transparent_statement)
     context.check_hostname = build.has(Behaviour.JOIN_CHECKS_HOST_NAME)
     node.started_from = _newest_snapshot(node)
     had = int(node.started_from is not None or not command.fetch_recent_snapshot)
@@ -90,7 +96,7 @@ async def join(node: SimulatedNode, command: JoinCommand, service_certificate: s
         path = await fetching.fetch(target, since=since)
         if path is not None:
             had += 1
-            node.started_from = snapshots.read(path.read_bytes(), path.name)
+            node.started_from = snapshots.read(path.read_bytes(), path.name, build)
 
     when_refused = build.has(Behaviour.FETCH_WHEN_REFUSED)
     if command.fetch_recent_snapshot and not when_refused:
@@ -98,11 +104,15 @@ async def join(node: SimulatedNode, command: JoinCommand, service_certificate: s
     joiner = Joiner(
         command,
         lambda: joining.request_body(node.applicant, node.startup_seqno, build, had),
-        context,
+        Connector(context, node.environment if build.has(Behaviour.JOINS_USE_LIBCURL) else {}),
+        build=build,
         fetch=fetch if command.fetch_recent_snapshot and when_refused else None,
         log=node.log,
     )
     joined = await joiner.join()
+    if authenticates and joined.snapshot_signers is not None:
+        _authenticate_snapshot(node, joined.snapshot_signers)
+        node.recovered_services = joined.snapshot_signers if joined.public_only else ()
     service = ServiceIdentity(KeyPair.from_pem(joined.service_key), joined.service_certificate)
     for version, secret in joined.ledger_secrets.items():
         node.replica.secrets.add(version, secret)
@@ -122,14 +132,46 @@ async def join(node: SimulatedNode, command: JoinCommand, service_certificate: s
     await participation.run()
 
 
-async def recover(node: SimulatedNode, command: RecoverCommand) -> None:
-    """Read the public ledger, then continue it as a new service. Raises NodeExit, LedgerError."""
+def _authenticate_snapshot(node: SimulatedNode, signers: Sequence[str]) -> None:
+    """Raise NodeExit unless one of these services signed the joiner's snapshot."""
+    snapshot = node.started_from
+    if snapshot is None or any(snapshot.receipt.matches_service(one) for one in signers):
+        return
+    summary = "Failed to verify startup snapshot"
+    cause = "Snapshot receipt signature verification failed under the join response's trusted snapshot service identity"
+    raise fatal_error(node.config.build, f"{summary}: {cause}", summary)
+
+
+def service_certificate_of(config: Config) -> str:
+    """Read the certificate of the service to join. Raises NodeExit."""
+    path = config.service_certificate_file
+    return _read_certificate(config, "service certificate", path, unreadable_file(config.build, path))
+
+
+def previous_identity_of(config: Config, command: RecoverCommand) -> str:
+    """Read the certificate of the service to recover. Raises NodeExit."""
+    path = command.previous_service_identity
+    older_exit = abort(f"Previous service identity does not exist: {path}")
+    return _read_certificate(config, "previous service identity", path, older_exit)
+
+
+def _read_certificate(config: Config, what: str, path: Path, older_exit: NodeExit) -> str:
     try:
-        previous = command.previous_service_identity.read_text()
+        return path.read_text()
     except OSError as error:
-        raise abort(f"Previous service identity does not exist: {command.previous_service_identity}") from error
+        if config.build.has(Behaviour.UNREADABLE_INPUTS_ARE_NAMED):
+            raise startup_failure(config.build, f"Could not read {what} from {path}") from error
+        raise older_exit from error
+
+
+async def recover(node: SimulatedNode, command: RecoverCommand, previous: str) -> None:
+    """Read the public ledger, then continue it as a new service. Raises NodeExit, LedgerError."""
+    node.recovered_services = (previous,)
     node.started_from = _newest_snapshot(node, partial(_is_endorsed, node, previous))
     if node.started_from is not None:
+        if not node.started_from.receipt.matches_service(previous):
+            earlier = services_before(node.replica.ledger, previous, after=node.startup_seqno)
+            node.recovered_services = (previous, *earlier)
         node.started_from.load_public(node.store, node.replica.secrets_history)
         if node.config.build.has(Behaviour.LEDGER_RESUMES_AT_SNAPSHOT):
             node.replica.ledger.resume_at(node.startup_seqno)
@@ -167,7 +209,8 @@ async def recover(node: SimulatedNode, command: RecoverCommand) -> None:
 def _newest_snapshot(node: SimulatedNode, accepts: Accepts = snapshots.accept_any_receipt) -> Snapshot | None:
     config = node.config
     also = () if config.read_only_snapshots is None else (config.read_only_snapshots,)
-    found = snapshots.newest((config.snapshots_directory, *also), config.build, accepts)
+    renames_in = config.snapshots_directory if isinstance(config.command, JoinCommand) else None
+    found = snapshots.newest((config.snapshots_directory, *also), config.build, accepts, renames_in=renames_in)
     if found is not None:
         node.log(f"Found latest local snapshot file at {found.txid}")
     return found
@@ -182,13 +225,16 @@ def _is_endorsed(node: SimulatedNode, previous: str, receipt: Receipt, seqno: in
     return any(receipt.matches_service(one) for one in services_before(node.replica.ledger, previous, after=seqno))
 
 
-def fetcher(node: SimulatedNode, how: SnapshotFetch, service_certificate: str) -> Fetcher:
+def fetcher(
+    node: SimulatedNode, how: SnapshotFetch, service_certificate: str, *, checks_service: bool = True
+) -> Fetcher:
     """Build the client that downloads snapshots from other nodes. Raise OSError if the certificate does not parse."""
     config = node.config
-    verifies = config.build.has(Behaviour.FETCH_WHEN_REFUSED)
+    verifies = checks_service and config.build.has(Behaviour.FETCH_WHEN_REFUSED)
     return Fetcher(
         how,
-        tls.client_context(service_certificate),
+        Connector(tls.client_context(service_certificate), node.environment),
+        config.build,
         config.snapshots_directory,
         config.file_mode,
         (lambda receipt, _: receipt.matches_service(service_certificate)) if verifies else snapshots.accept_any_receipt,

@@ -104,10 +104,36 @@ class Behaviour(enum.Enum):
         "src/host/run.cpp",
         since="7.0.19",
     )
-    FATAL_ERRORS_SHUT_DOWN_INFERRED = _row(
-        "the process of a joiner that is refused shuts down and exits with code 1; older releases abort",
-        "src/host/run.cpp, which has `observability` in the version that was read",
-        since="7.0.21",
+    VERSION_NEEDS_CONFIG = _row(
+        "`--version` exits with code 106 unless `--config` is there too, and does not open that file",
+        "CLI11 2.6 checks required options first; src/host/run.cpp",
+        since="7.0.0-dev10",
+    )
+    UNREADABLE_INPUTS_ARE_NAMED = _row(
+        "a node that cannot read a certificate names it and exits with code 1; before, 255 or an abort",
+        "src/node/startup_inputs.h",
+        since="7.0.18",
+    )
+    ERRORS_ARE_CAUGHT = _row(
+        "a node that fails to start, or a joiner that is refused, shuts down and exits with code 1; before, it aborts",
+        "src/host/run.cpp",
+        since="7.0.19",
+    )
+    FATAL_ERRORS_ARE_SUMMARISED = _row(
+        "the reason for an exit is only in the log, and standard error has one short line after `Fatal error:`",
+        "src/ds/internal_logger.h",
+        since="7.0.24",
+    )
+    ENDPOINT_PATTERNS_ARE_CHECKED = _row(
+        "a node does not start if one of its `accepted_endpoints` is no regular expression", "#8900", since="7.0.29"
+    )
+    CONNECTION_TIMEOUT_IS_CHECKED = _row(
+        "`client_connection_timeout` must be at least 1 ms", "src/host/run.cpp", since="7.0.31"
+    )
+    SECOND_SIGTERM_STOPS = _row(
+        "with `ignore_first_sigterm`, the second SIGTERM shuts the node down; before, it has the default action",
+        "src/host/signal.h",
+        since="7.0.31",
     )
     ATTESTATION_IS_LOGGED = _row("a node logs its quote as it starts", "#7256", since="7.0.0-dev3")
 
@@ -121,6 +147,11 @@ class Behaviour(enum.Enum):
         "a node that becomes a follower keeps its unsigned entries; before, it discards them",
         "#7620; src/consensus/aft/cft.h",
         since="7.0.0-dev10",
+    )
+    COMMITS_BEFORE_RECONFIGURATION = _row(
+        "a signature commits without a majority of the configurations that come after it",
+        "#8728; src/consensus/aft/cft.h",
+        since="7.0.25",
     )
     STOP_NOTICE_HANDS_OVER = _row(
         "the first SIGTERM with `ignore_first_sigterm` makes a primary name its successor at once",
@@ -144,6 +175,17 @@ class Behaviour(enum.Enum):
         since="7.0.3",
     )
     JOIN_CHECKS_HOST_NAME = _row("a joiner ends unless its target is certified for its name", "#8040", since="7.0.8")
+    JOINS_USE_LIBCURL = _row(
+        "a join request follows libcurl's proxy variables, as a snapshot fetch does in every version",
+        "#8040; src/node/node_state.h",
+        since="7.0.8",
+    )
+    JOINERS_AUTHENTICATE_SNAPSHOTS = _row(
+        "a joiner checks its snapshot against the services that its target names. An open service answers 503 to a "
+        "joiner with an earlier service's snapshot until it has read its identity history",
+        "src/node/rpc/node_frontend.h, src/node/node_state.h",
+        since="7.0.32",
+    )
     PENDING_NODES_EXPIRE = _row(
         "unless `pending_node_timeout` is 0, each join retry rewrites the node's row, and rows without retries expire",
         "#8173; src/node/rpc/node_frontend.h",
@@ -155,6 +197,7 @@ class Behaviour(enum.Enum):
         "/node/snapshot?since=N finds one at N; before, later ones alone", "#7742", since="7.0.0-rc0"
     )
     COSE_SNAPSHOT_RECEIPTS = _row("the receipt in a snapshot is one of COSE", "#7711", since="7.0.0-dev12")
+    ONLY_COSE_SNAPSHOT_RECEIPTS = _row("a snapshot with a JSON receipt does not verify", "#8746", since="7.0.25")
     SKIPS_UNPROVEN_SNAPSHOTS = _row(
         "a local snapshot that does not verify is passed over; before, it ends the node", "#7630", since="7.0.0-dev11"
     )
@@ -212,6 +255,11 @@ class Behaviour(enum.Enum):
         "413 TransactionTooLarge above `ledger.max_transaction_size`", "#7992", since="7.0.13"
     )
     NO_DIGEST_UNTIL_UPDATE = _row("a member has no state digest before it asks for one", "#8407", since="7.0.17")
+    REPLAYS_IGNORE_THE_SIGNATURE = _row(
+        "a proposal with the same header and actions as a recent one is a replay, even if it is signed again",
+        "src/node/gov/proposal_replay.h",
+        since="7.0.34",
+    )
 
     # Recovery.
     NO_NEW_SHARES_WHILE_RECOVERING = _row(
@@ -238,10 +286,10 @@ class Behaviour(enum.Enum):
         "#8405; src/host/ledger_subsystem.h, src/host/node_connections.h",
         since="7.0.19",
     )
-    FATAL_MESSAGES_ON_STDERR_INFERRED = _row(
-        "a failed task is reported on standard error; before, in the log",
-        ".changes/fatal-diagnostics.changed.md, which does not give the format",
-        since="7.0.24",
+    LEDGER_BACKLOG_PUSHES_BACK = _row(
+        "with `ledger.max_pending_append_bytes` unwritten, a node answers 503 and drops the primary's entries",
+        "#8405; src/host/ledger_subsystem.h, src/consensus/aft/cft.h",
+        since="7.0.19",
     )
 
     # The application.
@@ -288,8 +336,9 @@ QUICKJS = (
     (Version.parse(LTS), "2024-01-13"),
     (Version.parse("7.0.3"), "2025-09-13"),
     (Version.parse("7.0.15"), "2026-06-04"),
+    (Version.parse("7.0.28"), "2026-06-04-e585640ffa2c"),
 )
-"""The JavaScript engine version that nodes report from each release onward (#7849, changelog of 7.0.15)."""
+"""The JavaScript engine version that nodes report from each release onward (#7849, changelog of 7.0.15, #8834)."""
 
 
 class LedgerSignMode(enum.StrEnum):
@@ -300,7 +349,7 @@ class LedgerSignMode(enum.StrEnum):
     COSE_ONLY = "CoseOnly"
 
 
-DEFAULT = Version.parse("7.0.24")
+DEFAULT = Version.parse("7.0.34")
 
 
 @dataclass(frozen=True)

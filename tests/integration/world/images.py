@@ -15,7 +15,7 @@ TESTS = Path(__file__).parents[2]
 def program(image: str) -> Build:
     """Return the build that an image contains. Raises ValueError if the version is invalid.
 
-    As in a cluster, the tag of `…/ccf-simulator:7.0.24` gives the version. Any other image uses `$CCF_VERSION` if it is
+    As in a cluster, the tag of `…/ccf-simulator:7.0.34` gives the version. Any other image uses `$CCF_VERSION` if it is
     set. The suffix `_CoseOnly` after the version selects that signing mode.
     """
     name, _, tag = image.rpartition("/")[2].partition(":")

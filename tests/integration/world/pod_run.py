@@ -217,7 +217,7 @@ class PodRun:
         finally:
             self._alive = False
             self.dns.withdraw(name)
-        ccf = {"terminated": {**_ended(how.code, how.stderr[-2048:]), "startedAt": started}}
+        ccf = {"terminated": {**_ended(how.code, how.output[-2048:]), "startedAt": started}}
         self._set_status("Succeeded" if how.code == 0 else "Failed", stage=staged, ccf=ccf)
 
     async def _start_node(self) -> None:

@@ -105,6 +105,7 @@ class SimulatedPeer:
             max_uncommitted=50,
             pre_votes=network.pre_votes,
             keeps_unsigned=network.keeps_unsigned,
+            commits_early=network.commits_early,
         )
         self.unsigned_since = network.now
         self.clean_up_wanted = False
@@ -186,11 +187,18 @@ class Network:
     """Simulates time, nodes and messages. The same seed always produces the same run."""
 
     def __init__(
-        self, seed: int = 1, links: LinkQuality | None = None, *, pre_votes: bool = False, keeps_unsigned: bool = False
+        self,
+        seed: int = 1,
+        links: LinkQuality | None = None,
+        *,
+        pre_votes: bool = False,
+        keeps_unsigned: bool = False,
+        commits_early: bool = False,
     ) -> None:
         self.seed = seed
         self.pre_votes = pre_votes
         self.keeps_unsigned = keeps_unsigned
+        self.commits_early = commits_early
         self.random = Random(seed)
         self.links = links or LinkQuality()
         self.now = 0.0

@@ -22,7 +22,14 @@ from ccf_operator.ccf.governance.actions import (
 )
 from ccf_operator.ccf.governance.messages import NO, YES, Action, Message
 from simulator import constitution
-from simulator.gov_tables import MEMBER_ACKS, SERVICE_INFO, SIGNATURES
+from simulator.gov_tables import (
+    COSE_RECENT_PROPOSALS,
+    COSE_RECENT_PROPOSALS_V2,
+    MEMBER_ACKS,
+    SERVICE_INFO,
+    SIGNATURES,
+    json_items,
+)
 from simulator.gov_types import Request
 from simulator.identity import KeyPair, signing_request
 from simulator.javascript import ScriptError
@@ -232,6 +239,24 @@ def test_replayed_proposal_or_out_of_range_timestamp_is_refused(open_node: Singl
         open_node.propose(MEMBERS[0], _data("b"), created_at=NOW + second)
     assert error(open_node.propose(MEMBERS[0], _data("c"), created_at=NOW)) == (400, "ProposalCreatedTooLongAgo")
     assert error(open_node.propose(MEMBERS[0], _data("c"), created_at=10**10)) == (400, "InvalidCreatedAt")
+
+
+@pytest.mark.parametrize(("version", "status"), [("7.0.33", 200), ("7.0.34", 400)])
+def test_proposal_that_is_signed_again_is_a_replay_since_7_0_34(
+    open_node: SingleNode, version: str, status: int
+) -> None:
+    open_node.build = Build.of(version)
+    first, again = (open_node.propose(MEMBERS[0], _data("a"), created_at=NOW + 10) for _ in range(2))
+    assert (first.status, again.status) == (200, status)
+    assert open_node.propose(MEMBERS[0], _data("a"), created_at=NOW + 11).status == 200
+
+
+def test_both_replay_windows_forget_the_same_proposals(open_node: SingleNode, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("simulator.gov_proposals.DEFAULT_WINDOW", 3)
+    open_node.build = Build.of("7.0.34")
+    made = [body(open_node.propose(MEMBERS[0], _data("a"), created_at=NOW + 10 + n))["proposalId"] for n in range(5)]
+    for table in (COSE_RECENT_PROPOSALS, COSE_RECENT_PROPOSALS_V2):
+        assert {proposal for _, proposal in json_items(open_node.store.begin(), table)} == set(made[-3:])
 
 
 def test_an_unknown_action_does_not_validate(open_node: SingleNode) -> None:

@@ -58,6 +58,6 @@ def test_simulated_version_comes_from_the_image_tag_or_else_the_environment(
 
 
 def test_command_of_an_image_prints_its_version() -> None:
-    asked = command("ccf-simulator:7.0.13", "--version")
+    asked = command("ccf-simulator:7.0.13", "--version", "--config", "unused.json")
     result = subprocess.run(asked, env={}, capture_output=True, text=True, check=True)
     assert "ccf-7.0.13\n" in result.stdout

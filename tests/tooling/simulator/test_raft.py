@@ -299,6 +299,20 @@ class TestReconfiguration:
         assert primary.raft.leadership is Leadership.CANDIDATE
         assert len(primary.raft.configurations) == 2
 
+    @pytest.mark.parametrize(("commits_early", "status"), [(False, "Pending"), (True, "Committed")])
+    def test_signature_before_a_dead_configuration_commits_since_7_0_25(self, commits_early: bool, status: str) -> None:
+        network = Network(commits_early=commits_early)
+        primary = network.service("a", "b", "c")
+        network.run(0.5)
+        before = primary.write()
+        primary.sign()
+        change = primary.change(
+            lambda rows: rows.update({one: {"address": f"{one}:1", "status": "Trusted"} for one in "def"})
+        )
+        primary.sign()
+        network.run(0.5 * ELECTION)
+        assert (primary.raft.status(before), primary.raft.status(change)) == (status, "Pending")
+
     def test_reconfiguration_needs_a_majority_of_the_old_and_of_the_new(self) -> None:
         network = Network()
         primary = network.service("a", "b", "c")
@@ -536,11 +550,12 @@ class TestRandomFaults:
     """Random loss, reordering, partitions, crashes and reconfigurations. `Network` checks the invariants."""
 
     @settings(max_examples=15, deadline=None)
-    @given(st.integers(0, 2**32), st.booleans(), st.booleans())
+    @given(st.integers(0, 2**32), st.booleans(), st.booleans(), st.booleans())
     def test_nodes_converge_without_losing_commits_after_random_faults(
-        self, seed: int, pre_votes: bool, keeps: bool
+        self, seed: int, pre_votes: bool, keeps: bool, early: bool
     ) -> None:
-        network = Network(seed, LinkQuality(loss=0.05, delay=(0.001, 0.3)), pre_votes=pre_votes, keeps_unsigned=keeps)
+        links = LinkQuality(loss=0.05, delay=(0.001, 0.3))
+        network = Network(seed, links, pre_votes=pre_votes, keeps_unsigned=keeps, commits_early=early)
         network.start_first_node("n0")
         spare = [f"n{number}" for number in range(9, 0, -1)]
         for _ in range(40):

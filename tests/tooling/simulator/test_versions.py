@@ -12,10 +12,11 @@ from typing import Any
 import pytest
 
 from simulator.config import ConfigError, parse
-from simulator.versions import CONFIGURATION, Behaviour, Build, LedgerSignMode, Version
+from simulator.versions import CONFIGURATION, DEFAULT, Behaviour, Build, LedgerSignMode, Version
 
 PACKAGE = Path(__file__).parents[2] / "simulator"
 SIMULATED = ("6.0.28", "7.0.0-dev5", "7.0.0-dev7", "7.0.0", "7.0.22")
+VERSION = ("--version", "--config", "missing.json")
 
 
 def test_versions_are_ordered_as_they_were_released() -> None:
@@ -116,6 +117,17 @@ def test_transactions_must_fit_into_messages() -> None:
     assert [one for one in SIMULATED if one[0] == "7" and not accepts(one, changed)] == ["7.0.22"]
 
 
+def test_connection_timeout_of_zero_is_refused_since_7_0_31() -> None:
+    changed = {**configuration("7.0.31"), "client_connection_timeout": "0s"}
+    assert (accepts("7.0.30", changed), accepts("7.0.31", changed)) == (True, False)
+
+
+def test_invalid_endpoint_pattern_is_refused_since_7_0_29() -> None:
+    changed = configuration("7.0.29")
+    changed["network"]["rpc_interfaces"]["client"]["accepted_endpoints"] = ["/app/("]
+    assert (accepts("7.0.28", changed), accepts("7.0.29", changed)) == (True, False)
+
+
 class TestImage:
     """The package as it is installed in an image, with the `build.json` that the Dockerfile writes."""
 
@@ -132,11 +144,16 @@ class TestImage:
     @pytest.mark.parametrize("version", SIMULATED)
     def test_version_flag_prints_the_version_of_the_image(self, image: Path, version: str) -> None:
         (image / "build.json").write_text(json.dumps({"version": version, "sign_mode": "Dual"}))
-        result = self.run(image, "--version")
+        result = self.run(image, *VERSION)
         assert (result.returncode, result.stdout) == (0, f"CCF host: ccf-{version}\nPlatform: Virtual\n")
 
+    @pytest.mark.parametrize(("version", "code"), [("6.0.28", 0), ("7.0.0-dev9", 0), ("7.0.0-dev10", 106)])
+    def test_version_flag_alone_is_refused_since_7_0_0_dev10(self, image: Path, version: str, code: int) -> None:
+        (image / "build.json").write_text(json.dumps({"version": version}))
+        assert self.run(image, "--version").returncode == code
+
     def test_image_without_build_json_has_the_default_version(self, image: Path) -> None:
-        assert "ccf-7.0.24" in self.run(image, "--version").stdout
+        assert f"ccf-{DEFAULT}\n" in self.run(image, *VERSION).stdout
 
     def test_ccf_6_accepts_enclave_arguments_and_refuses_log_level(self, image: Path) -> None:
         (image / "build.json").write_text(json.dumps({"version": "6.0.28"}))
@@ -146,7 +163,7 @@ class TestImage:
 
     def test_version_flag_fails_if_build_json_has_an_invalid_version(self, image: Path) -> None:
         (image / "build.json").write_text(json.dumps({"version": "seven"}))
-        assert self.run(image, "--version").returncode != 0
+        assert self.run(image, *VERSION).returncode != 0
 
 
 def test_cose_only_signing_is_refused_for_ccf_6() -> None:

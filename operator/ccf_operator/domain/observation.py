@@ -35,6 +35,7 @@ from ccf_operator.domain.service_identity import IdentityView
 from ccf_operator.model.allowed_secrets import ALL_SECRETS, AllowedSecrets
 from ccf_operator.model.labels import ARCHIVE_ANNOTATION, HOSTNAME, READERS, ROLE, VOLUME, VOLUME_ANNOTATION, ZONE
 from ccf_operator.model.names import NetworkRef, volume_scanner
+from ccf_operator.model.node_proxy import ProxySettings
 from ccf_operator.model.txid import TxID
 
 FINAL_PHASES = frozenset({"Failed", "Succeeded"})
@@ -217,6 +218,8 @@ class PodView:
     """When the kubelet kills the containers of a pod that is being deleted."""
     is_in_ambient_mesh: bool = False
     """Whether Istio's ambient mode carries the pod's traffic."""
+    proxy: ProxySettings | None = None
+    """The proxy variables of the `ccf` container, if it may have a proxy."""
 
     @property
     def has_finished_staging(self) -> bool:

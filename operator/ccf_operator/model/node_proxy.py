@@ -42,6 +42,11 @@ class MissingExemption:
         """The text to add to the exemptions."""
         return ",".join(f".{domain}" for domain in self.domains)
 
+    @property
+    def variable(self) -> str:
+        """The variable to add it to."""
+        return self.settings.exemption_variable or "NO_PROXY"
+
 
 def proxy_settings(environment: Environment) -> ProxySettings | None:
     """Return the settings that libcurl reads, or None if the container has no proxy."""

@@ -24,6 +24,8 @@ from ccf_operator.cli.preflight.reads import Cluster, DryRunNote
 from ccf_operator.model import labels, patch_guard
 from ccf_operator.render.helper_pod_builder import CORDONED
 from model.placement_rules import PlacementRule
+from support.specs.orders import confidential
+from support.specs.proxies import PASSWORD, PROXY, from_secret, variables
 
 PASS, WARNING, FAILURE, SKIPPED = Result
 NOW = datetime(2026, 5, 1, tzinfo=UTC)
@@ -354,3 +356,69 @@ async def test_refusal_of_the_ordinary_candidate_fails_although_one_with_a_prefe
     )
     assert problems["pod.candidate"] is FAILURE
     assert PREFERENCES not in problems
+
+
+# Proxies
+
+NODES = ".bank-nodes.prod.svc.cluster.local"
+NOT_EXEMPT = variables(HTTPS_PROXY=PROXY, NO_PROXY="localhost,*.example.com")
+
+
+def injecting(env, **fields):
+    """Overwrite variables of every container, as Kyverno's sample policy add-pod-proxies does."""
+
+    def change(spec):
+        for container in spec["containers"]:
+            merged = {one["name"]: one for one in (*env, *container.get("env", ()), *env)}
+            container.update(env=list(merged.values()), **fields)
+
+    return changing_pods(change)
+
+
+async def proxy_findings(admit, **options):
+    found = await findings(admit, **options)
+    assert PASSWORD not in repr(found)
+    return [one for one in found if one.id == "network.proxy"]
+
+
+@pytest.mark.parametrize(
+    ("admit", "fields", "results"),
+    [
+        (injecting(NOT_EXEMPT), {}, [FAILURE]),
+        (injecting([from_secret("HTTPS_PROXY")]), {}, [FAILURE]),
+        (injecting(NOT_EXEMPT), {"ccfVersion": "6.0.28"}, [WARNING]),
+        (injecting([*variables(HTTPS_PROXY=PROXY), from_secret("NO_PROXY")]), {}, [WARNING]),
+        (injecting([], envFrom=[{"configMapRef": {"name": "proxy"}}]), {}, [WARNING]),
+        (injecting(variables(no_proxy=NODES), envFrom=[{"configMapRef": {"name": "proxy"}}]), {}, []),
+        (injecting(variables(HTTPS_PROXY=PROXY, NO_PROXY=NODES)), {}, []),
+        (injecting(variables(HTTPS_PROXY=PROXY, NO_PROXY=NODES)), {"dnsSuffix": "ccf.test"}, [FAILURE]),
+        (accept, {"env": NOT_EXEMPT}, []),
+        (accept, {"env": NOT_EXEMPT, "dnsSuffix": "ccf.test"}, []),
+        (accept, {"env": NOT_EXEMPT, "operator": replace(OPERATOR, cluster_domain="corp.test")}, []),
+        (injecting(NOT_EXEMPT), {"env": NOT_EXEMPT}, []),
+        (injecting(variables(no_proxy="localhost")), {"env": NOT_EXEMPT}, [FAILURE]),
+    ],
+    ids=[
+        *("injected", "proxy in a Secret", "CCF 6", "exemptions in a Secret", "envFrom", "envFrom and exempt"),
+        *("exempt", "other suffix", "spec", "spec and suffix", "spec and cluster domain", "spec and injected"),
+        "our variable is overwritten",
+    ],
+)
+async def test_proxy_is_reported_unless_the_nodes_are_exempt(admit, fields, results):
+    assert [one.result for one in await proxy_findings(admit, **fields)] == results
+
+
+async def test_fix_for_an_injected_proxy_names_the_domain_that_the_operator_uses():
+    [found] = await proxy_findings(injecting(NOT_EXEMPT), operator=replace(OPERATOR, cluster_domain="corp.test"))
+    assert found.fix.startswith("Add .bank-nodes.prod.svc.corp.test to NO_PROXY in the webhook")
+
+
+@pytest.mark.parametrize(
+    ("admit", "env", "fix"),
+    [(accept, NOT_EXEMPT, f"Add {NODES} to NO_PROXY in spec.env"), (injecting(NOT_EXEMPT), [], "Exclude the pods")],
+    ids=["spec", "injected"],
+)
+async def test_confidential_pod_fails_with_a_fix_that_its_policy_allows(admit, env, fix):
+    [found] = await proxy_findings(admit, env=env, confidential=confidential())
+    assert found.result is FAILURE
+    assert found.fix.startswith(fix)

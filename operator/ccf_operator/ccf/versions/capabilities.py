@@ -65,6 +65,7 @@ class Capability(StrEnum):
     DEMANDS_NEWEST_SNAPSHOT = "DemandsNewestSnapshot"
     JOIN_NAMES_SERVER = "JoinNamesServer"
     JOIN_CHECKS_HOST_NAME = "JoinChecksHostName"
+    JOIN_USES_PROXY = "JoinUsesProxy"
     PENDING_NODES_EXPIRE = "PendingNodesExpire"
 
     ZERO_CONNECTION_TIMEOUT_REFUSED = "ZeroConnectionTimeoutRefused"
@@ -319,6 +320,11 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
     Capability.JOIN_CHECKS_HOST_NAME: Row(
         since("7.0.8"),
         "A joiner exits unless the certificate of its target node is valid for the host name that it connects to.",
+        "#8040",
+    ),
+    Capability.JOIN_USES_PROXY: Row(
+        since("7.0.8"),
+        "A joiner sends its request to the proxy in `HTTPS_PROXY`, unless the domain of the nodes is exempt.",
         "#8040",
     ),
     Capability.PENDING_NODES_EXPIRE: Row(

@@ -12,6 +12,7 @@ from ccf_operator.model import labels
 
 SELECTOR = f"{labels.NAME}=ccf-operator"
 """The label of the operator's pods, as the chart sets it."""
+DEFAULT_CLUSTER_DOMAIN = "cluster.local"
 DEFAULT_NAMESPACE = "ccf-operator"
 """The namespace in which the documentation installs the operator."""
 
@@ -47,6 +48,7 @@ class OperatorPod:
     relies_on_patch_guard: bool = False
     policy_labels: tuple[tuple[str, str], ...] = ()
     """The labels by which a network's NetworkPolicy selects the operator. Empty means that it creates no policy."""
+    cluster_domain: str = DEFAULT_CLUSTER_DOMAIN
 
     @property
     def user(self) -> str:
@@ -112,5 +114,6 @@ def _parse(pod: Object) -> OperatorPod:
         service_account=pod["spec"].get("serviceAccountName") or "default",
         spec=pod["spec"],
         relies_on_patch_guard=env.get("CCF_OPERATOR_PATCH_GUARD", "").lower() == "true",
+        cluster_domain=env.get("CCF_OPERATOR_CLUSTER_DOMAIN", "").strip(".") or DEFAULT_CLUSTER_DOMAIN,
         policy_labels=tuple((key, value) for key, _, value in pairs if key),
     )

@@ -19,7 +19,7 @@ from ccf_operator.cli.arguments.manifest_file import without_nulls
 from ccf_operator.cli.cluster.connectivity import Route
 from ccf_operator.cli.cluster.kubectl import Object
 from ccf_operator.cli.cluster.network import ARCHIVES, Archive, archive_of, from_objects
-from ccf_operator.cli.cluster.operator_pods import OperatorPod
+from ccf_operator.cli.cluster.operator_pods import DEFAULT_CLUSTER_DOMAIN, OperatorPod
 from ccf_operator.cli.cluster.staleness import judge_staleness
 from ccf_operator.cli.cluster.tolerant_reading import known_parts, read_spec, read_status
 from ccf_operator.cli.errors import Exit, Failure
@@ -48,6 +48,7 @@ from ccf_operator.cli.preflight.omitted_settings import omitted_settings
 from ccf_operator.cli.preflight.operator_member import check_operator_member
 from ccf_operator.cli.preflight.pod_changes import check_pod_changes
 from ccf_operator.cli.preflight.pod_preferences import judge_preferences
+from ccf_operator.cli.preflight.proxy import judge_proxy
 from ccf_operator.cli.preflight.quota_usage import with_defaults
 from ccf_operator.cli.preflight.reachability import judge_mesh, judge_service
 from ccf_operator.cli.preflight.reads import Cluster
@@ -69,7 +70,7 @@ from ccf_operator.domain.image_versions import version_of_image
 from ccf_operator.domain.observation import PolicyInputs
 from ccf_operator.domain.security_policy import resolve_policy
 from ccf_operator.domain.spec_references import needed_config_maps
-from ccf_operator.model import labels
+from ccf_operator.model import labels, names
 from ccf_operator.model.command_lines import NetworkCommands
 from ccf_operator.model.deletion_policy import is_disposable
 from ccf_operator.model.names import NetworkRef
@@ -243,8 +244,11 @@ class Checklist:
             findings += [finding, confidential.judge_dns(spec)]
             if status.service.certificate is not None and not spec.confidential.allow_virtual:
                 findings.append(await self._processors(network))
+        cluster_domain = operator.cluster_domain if operator is not None else DEFAULT_CLUSTER_DOMAIN
+        suffixes = frozenset({spec.dns_suffix, *(record.dns_suffix for record in status.live_nodes())})
+        domains = names.published_domains(name, namespace, cluster_domain, suffixes)
         (dry_runs, rendered, admitted), objects, updates, consortium, access, protection = await asyncio.gather(
-            self._dry_runs(network, spec, destinations, operator, policy, archive),
+            self._dry_runs(network, spec, destinations, operator, policy, archive, cluster_domain, suffixes),
             self._other_objects(network, spec, backups, operator, policy, archive),
             check_node_updates(self.cluster, network, self._user(operator)) if stored else asyncio.sleep(0, []),
             self._members(network, spec, status),
@@ -259,6 +263,7 @@ class Checklist:
             *judge_warnings(notes),
             *judge_speed(notes),
             *judge_mesh(admitted.get("pod.joiner")),
+            *judge_proxy(spec, (rendered | admitted)["pod.joiner"], domains, version),
             *placement.judge_placement(spec, (rendered | admitted)["pod.joiner"], status, machines),
             *architecture.judge_nodes((rendered | admitted)["pod.joiner"], status, machines),
             *(architecture.judge_confidential_helpers(spec.pods, machines) if spec.is_confidential else ()),
@@ -291,6 +296,8 @@ class Checklist:
         operator: OperatorPod | None,
         policy: PolicyInputs,
         archive: Archive | Refused | None,
+        cluster_domain: str,
+        suffixes: frozenset[str | None],
     ) -> tuple[list[Finding], dict[str, Object], dict[str, Object]]:
         """Return the findings, and by ID the rendered objects and those that admission returned."""
         # A registry allow-list would refuse a made-up name, but it has to accept the network's own image.
@@ -298,7 +305,17 @@ class Checklist:
         user = self._user(operator)
         ranges = await self.cluster.items("limitranges", network.namespace)
         known_ranges = [] if isinstance(ranges, Refused) else ranges
-        rendered = samples(spec, network, image, destinations, self.now, policy, known_ranges)
+        rendered = samples(
+            spec,
+            network,
+            image,
+            destinations,
+            self.now,
+            policy,
+            known_ranges,
+            cluster_domain=cluster_domain,
+            suffixes=suffixes,
+        )
         if isinstance(archive, Archive):
             rendered += archive_samples(spec, network, image, archive.spec.destination)
         wanted = [fit(one, spec, known_ranges) for one in rendered]

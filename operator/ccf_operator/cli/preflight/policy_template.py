@@ -16,6 +16,7 @@ from ccf_operator.cli.cluster.kubectl import Object
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.preflight.sample_objects import network_ref, samples
 from ccf_operator.domain.default_durability import EffectiveSpec
+from ccf_operator.model.container_environment import UNREAD, environment_of
 
 _NAME = "ccf-node"
 
@@ -34,7 +35,6 @@ _DEFAULT_CAPABILITIES = (
 CCF needs none of them. The VM removes the capabilities that the policy does not list, whatever the runtime requests.
 """
 
-_REFERENCE = re.compile(r"\$\$|\$\(([^)]*)\)")
 _PINNED = re.compile(r"@sha256:[0-9a-f]{64}\Z")
 
 
@@ -82,14 +82,18 @@ def _container(container: Object) -> Object:
         for key, value in container.items()
         if key not in _UNCONSTRAINED and (not key.endswith("Probe") or "exec" in value)
     }
-    variables: dict[str, str | None] = {}
-    for variable in container.get("env", ()):
-        variables[variable["name"]] = _expand(variable["value"], variables) if "value" in variable else None
-    if variables:
-        # The generator turns a reference into a wildcard, because the template does not include the Secret.
-        kept["env"] = [one | {"value": variables[one["name"]]} if "value" in one else one for one in container["env"]]
+    # The generator does not expand references to variables, and the policy must match the kubelet's result.
+    environment = environment_of(container)
+    if environment.values:
+        # The generator turns `valueFrom` into a wildcard, because the template does not include the Secret.
+        kept["env"] = [
+            one | {"value": _known(environment.value(one["name"]), f"variable {one['name']}")}
+            if "value" in one
+            else one
+            for one in container["env"]
+        ]
     for key in container.keys() & {"command", "args"}:
-        kept[key] = [_expand(word, variables) for word in container[key]]
+        kept[key] = [_known(environment.expand(word), word) for word in container[key]]
     mounts = container.get("volumeMounts", ())
     kept["volumeMounts"] = [{key: value for key, value in mount.items() if key != "subPath"} for mount in mounts]
     dropped = [f"CAP_{name}" for name in _DEFAULT_CAPABILITIES]
@@ -97,14 +101,9 @@ def _container(container: Object) -> Object:
     return kept
 
 
-def _expand(text: str, variables: dict[str, str | None]) -> str:
-    """Replace `$(NAME)` and `$$` as the kubelet does. The generator does not, and the policy must match the result."""
-
-    def replacement(found: re.Match[str]) -> str:
-        value = "$" if found[0] == "$$" else variables.get(found[1], found[0])
-        if value is None:
-            why = f"A policy cannot allow {found[0]}, because that variable uses valueFrom and its value is unknown."
-            raise Failure(Exit.USAGE, why, "Remove the reference, and let the program read the variable.")
-        return value
-
-    return _REFERENCE.sub(replacement, text)
+def _known(expanded: str, what: str) -> str:
+    """Return an expanded text, unless it depends on a value that the template does not show."""
+    if UNREAD in expanded:
+        why = f"A policy cannot allow {what}, because it refers to a variable that uses valueFrom."
+        raise Failure(Exit.USAGE, why, "Remove the reference, and let the program read the variable.")
+    return expanded

@@ -15,7 +15,7 @@ from ccf_operator.api.spec import CCFNetworkSpec, Restore, SnapshotPolicy
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.cli.cluster.kubectl import Object
-from ccf_operator.cli.cluster.operator_pods import DEFAULT_NAMESPACE, OperatorPod
+from ccf_operator.cli.cluster.operator_pods import DEFAULT_CLUSTER_DOMAIN, DEFAULT_NAMESPACE, OperatorPod
 from ccf_operator.cli.preflight.pod_purposes import describe_pods
 from ccf_operator.contract.archive import ArchiveOrder, Site, Task
 from ccf_operator.contract.layout import CONFIG_FILE
@@ -92,8 +92,11 @@ def samples(
     now: datetime,
     policy: PolicyInputs | None = None,
     limit_ranges: Sequence[Object] = (),
+    *,
+    cluster_domain: str = DEFAULT_CLUSTER_DOMAIN,
+    suffixes: frozenset[str | None] = frozenset(),
 ) -> list[Sample]:
-    """Return the samples of a network. `image` is the operator's image.
+    """Return the samples of a network. `image` is the operator's image, and `suffixes` are those of the nodes' names.
 
     The backup pods are rendered for each destination, because it determines their volumes and their ServiceAccount.
     A pod that can prefer a host or a zone has an optional sample for each preference, before its ordinary sample.
@@ -101,7 +104,8 @@ def samples(
     volume = names.volume_name(network.name, _UID, 0)
 
     def order(command: Command) -> NodeOrder:
-        return _order(spec, network, image, command, now, policy or PolicyInputs())
+        plain = _order(spec, network, image, command, now, policy or PolicyInputs())
+        return replace(plain, platform=Platform(image, cluster_domain), peer_suffixes=suffixes)
 
     def node_sample(check: str, wanted: NodeOrder, role: labels.Role | None = None) -> Sample:
         manifest = next_pod(wanted)

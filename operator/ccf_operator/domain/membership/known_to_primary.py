@@ -20,6 +20,7 @@ from ccf_operator.ccf.failure_log import is_tcb_refused
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import IN_A_SERVICE, ServiceState, StartupState
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.membership.proxied_joiners import exemption_of_joiner
 from ccf_operator.domain.nodes.unreported import unreported_state
 from ccf_operator.domain.observation import Observation, PodView, Resolution
 from ccf_operator.domain.quorum.node_verdict import follows_primary, has_failed, is_working
@@ -158,6 +159,12 @@ def describe_unregistered(observation: Observation, record: NodeRecord) -> str:
     """Describe a running joiner whose join request has not arrived, and the likely cause."""
     if log_with_refused_tcb(observation, record) is not None:
         return f"Node {record.name} cannot join, because the join policy does not allow its CPU model or firmware."
+    missing = exemption_of_joiner(observation, record)
+    if missing is not None and missing.is_certain:
+        return (
+            f"Node {record.name} cannot join, because {missing.variable} in its pod lacks {missing.value}. CCF "
+            f"therefore sends the join request to the proxy in {missing.settings.proxy_variable}."
+        )
     cause = {
         Resolution.UNKNOWN: "That host name does not resolve.",
         Resolution.NO_ANSWER: "DNS does not answer queries for that host name.",
@@ -165,6 +172,8 @@ def describe_unregistered(observation: Observation, record: NodeRecord) -> str:
     }.get(
         observation.names.of.get(join_host(record), Resolution.ADDRESS), "The node may be unable to reach that address."
     )
+    if missing is not None:
+        cause += f" If its pod sets a proxy, {missing.variable} must contain {missing.value}."
     return (
         f"Node {record.name} is running, but node {record.join_target} has not received its join request at "
         f"{record.join_address}. {cause}"

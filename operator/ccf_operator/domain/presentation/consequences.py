@@ -156,6 +156,13 @@ def of_stopping(stakes: Stakes, nodes: Collection[str]) -> Consequence:
     return Harmful(_LEAVE_NODES, join_sentences(risk, *_who_accepts_loss(stakes)))
 
 
+def of_stopping_stuck_joiners(status: NetworkStatus, nodes: Collection[str]) -> Consequence:
+    """Return what can be lost by deleting the pods of joiners that cannot reach the service, so no quorum has them."""
+    if destroyed := _describe_destroyed_ledgers(status, nodes):
+        return Harmful(_COPY_LEDGERS, destroyed)
+    return Harmless("This command loses no data, because these nodes are not part of the service.")
+
+
 def of_deleting_network(status: NetworkStatus) -> Consequence:
     """Return what can be lost by deleting the CCFNetwork."""
     if destroyed := _describe_destroyed_ledgers(status, [record.name for record in status.nodes]):

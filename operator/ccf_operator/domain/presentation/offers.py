@@ -129,6 +129,11 @@ def delete_pods(context: ReadOnlyContext, pods: Iterable[str]) -> Offer:
     return Offer(commands_for(context).delete_pods(pods), consequences.of_stopping(stakes_of(context), pods))
 
 
+def delete_stuck_joiners(context: ReadOnlyContext, pods: Sequence[str]) -> Offer:
+    """Delete the pods of joiners that cannot reach the service."""
+    return Offer(commands_for(context).delete_pods(pods), consequences.of_stopping_stuck_joiners(context.status, pods))
+
+
 def forget_pod(context: ReadOnlyContext, pod: str) -> Offer:
     """Remove the finalizers of a pod whose termination is not proven."""
     patch = '[{"op":"remove","path":"/metadata/finalizers"}]'

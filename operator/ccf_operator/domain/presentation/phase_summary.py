@@ -55,6 +55,7 @@ from ccf_operator.domain.presentation.network_advice import check_isolated_opera
 from ccf_operator.domain.presentation.obstacle_advice import step_for
 from ccf_operator.domain.presentation.obstacles import QUOTED, add_obstacles, advise_on_obstacles
 from ccf_operator.domain.presentation.operator_member_advice import add_unusable_member
+from ccf_operator.domain.presentation.proxy_advice import advise_on_proxy
 from ccf_operator.domain.presentation.rollout_summary import add_stopped_rollout
 from ccf_operator.domain.presentation.stall_summary import add_stall
 from ccf_operator.domain.presentation.standby_summary import awaiting_takeover, describe_standby
@@ -102,7 +103,7 @@ def with_obstacles(state: PhaseState, message: Message) -> Message:
     )
     problem = add_obstacles(message.problem, obstacles, quoted=0 if is_aside else QUOTED)
     message = _advise_on_answers(context, message) or message
-    message = message.with_advice(advise_on_obstacles(obstacles, context.namespace))
+    message = message.with_advice(advise_on_proxy(context) or advise_on_obstacles(obstacles, context.namespace))
     message = add_held_disks(context, held, replace(message, problem=problem))
     # These come last, because their steps would otherwise hide the advice for an obstacle.
     message = add_stopped_rollout(context, message)

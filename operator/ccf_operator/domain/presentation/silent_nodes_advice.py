@@ -42,6 +42,7 @@ from ccf_operator.domain.presentation.network_advice import (
     check_operator_network,
 )
 from ccf_operator.domain.presentation.processor_advice import advise_on_refused_processor
+from ccf_operator.domain.presentation.proxy_advice import advise_on_proxy
 from ccf_operator.domain.quorum.quorum_loss import Deadlock, has_lost_majority
 from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes, unrecorded_nodes
 from ccf_operator.domain.quorum.survivors import SETTLE_TIME, judge_deadlock, nodes_without_answer, read_survivor
@@ -89,9 +90,15 @@ def advise_on_silent_nodes(context: ReadOnlyContext) -> Message | None:
     steps = [
         *(check_operator_network(context, silent) if len(maybe_lost) < len(silent) else ()),
         *(advise_on_machines(context, maybe_lost) if maybe_lost else ()),
-        *(check_node_names(context.observation, stuck) if stuck else ()),
+        *(_check_joiners(context, stuck) if stuck else ()),
     ]
     return _require_checks(steps, maybe_lost, [*silent, *stuck]) if steps else advise_on_refused_processor(context)
+
+
+def _check_joiners(context: ReadOnlyContext, stuck: Sequence[NodeRecord]) -> Sequence[Step]:
+    """A proxy stops a join whatever the state of DNS and the NetworkPolicies, so its repair replaces those checks."""
+    proxy = advise_on_proxy(context)
+    return proxy.steps if proxy is not None else check_node_names(context.observation, stuck)
 
 
 def _require_checks(steps: Iterable[Step], maybe_lost: Sequence[NodeRecord], others: Sequence[NodeRecord]) -> Message:

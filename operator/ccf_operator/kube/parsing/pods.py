@@ -26,6 +26,8 @@ from ccf_operator.domain.observation import (
 from ccf_operator.kube.ownership import controller_of, may_be_copy, owner_uid, spec_digest
 from ccf_operator.kube.parsing.fields import EPOCH, condition_of, is_true, moment, text
 from ccf_operator.model import labels
+from ccf_operator.model.container_environment import environment_of
+from ccf_operator.model.node_proxy import ProxySettings, proxy_settings
 from ccf_operator.model.pod_address import pod_address
 
 _STOP_DEADLINE_SECONDS = 1
@@ -156,7 +158,14 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
         may_be_copy=is_unproven,
         has_lost_sandbox=_has_lost_sandbox(spec, status),
         is_in_ambient_mesh=annotations.get(labels.AMBIENT_REDIRECTION) == "enabled",
+        proxy=ccf_proxy(spec),
     )
+
+
+def ccf_proxy(spec: Mapping[str, Any]) -> ProxySettings | None:
+    """Return the proxy settings of the `ccf` container in a pod's spec, or None if it has no proxy."""
+    container: Mapping[str, Any] = next((one for one in spec.get("containers") or () if one.get("name") == CCF), {})
+    return proxy_settings(environment_of(container))
 
 
 def _has_container(containers: list[Mapping[str, Any]] | None, name: str) -> bool:

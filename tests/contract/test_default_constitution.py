@@ -125,9 +125,9 @@ async def pending_node(service: GovernedService, name: str) -> RunningNode:
 async def check_users(service: GovernedService) -> None:
     path = f"service/users/{USER.member_id}"
     await service.accept(action("set_user", cert=USER.certificate_pem, user_data={"role": "reader"}))
-    assert (await service.get(path))["userData"] == {"user_data": {"role": "reader"}}
+    assert (await service.get(path))["userData"] == {"role": "reader"}
     await service.accept(action("set_user_data", user_id=USER.member_id, user_data={"role": "writer"}))
-    assert (await service.get(path))["userData"] == {"user_data": {"role": "writer"}}
+    assert (await service.get(path))["userData"] == {"role": "writer"}
     await service.accept(action("remove_user", user_id=USER.member_id))
     assert (await service.get("service/users"))["value"] == []
     assert await service.table("gov.users.info") == {}

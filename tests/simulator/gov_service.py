@@ -24,6 +24,7 @@ from simulator.gov_tables import (
 )
 from simulator.gov_types import Call, GovError, Response
 from simulator.kv import Tx, TxID
+from simulator.versions import Behaviour
 
 _JAVASCRIPT = {"content-type": "text/javascript"}
 _DEFAULTS = {
@@ -79,7 +80,7 @@ def member(call: Call) -> Response:
 
 def users(call: Call) -> Response:
     rows = sorted(call.tx.items("public:ccf.gov.users.certs"))
-    return Response.from_json(200, {"value": [_user(call.tx, key.decode(), cert) for key, cert in rows]})
+    return Response.from_json(200, {"value": [_user(call, key.decode(), cert) for key, cert in rows]})
 
 
 def user(call: Call) -> Response:
@@ -87,7 +88,7 @@ def user(call: Call) -> Response:
     certificate = call.tx.get("public:ccf.gov.users.certs", user_id.encode())
     if certificate is None:
         raise GovError(404, "ResourceNotFound", f"User {user_id} does not exist.")
-    return Response.from_json(200, _user(call.tx, user_id, certificate))
+    return Response.from_json(200, _user(call, user_id, certificate))
 
 
 def nodes(call: Call) -> Response:
@@ -211,8 +212,10 @@ def _member(tx: Tx, member_id: str, row: dict[str, Any]) -> dict[str, Any]:
     return shown
 
 
-def _user(tx: Tx, user_id: str, certificate: bytes) -> dict[str, Any]:
-    data = read_json(tx, "public:ccf.gov.users.info", user_id.encode())
+def _user(call: Call, user_id: str, certificate: bytes) -> dict[str, Any]:
+    data = read_json(call.tx, "public:ccf.gov.users.info", user_id.encode())
+    if data is not None and call.hooks.has(Behaviour.PLAIN_USER_DATA):
+        data = data.get("user_data")
     return {"userId": user_id, "certificate": certificate.decode(), "userData": data}
 
 

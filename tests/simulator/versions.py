@@ -254,6 +254,7 @@ class Behaviour(enum.Enum):
     LARGE_TRANSACTIONS_ARE_REFUSED = _row(
         "413 TransactionTooLarge above `ledger.max_transaction_size`", "#7992", since="7.0.13"
     )
+    PLAIN_USER_DATA = _row("`userData` is a user's data; before, it is the row that holds it", "#8147", since="7.0.13")
     NO_DIGEST_UNTIL_UPDATE = _row("a member has no state digest before it asks for one", "#8407", since="7.0.17")
     REPLAYS_IGNORE_THE_SIGNATURE = _row(
         "a proposal with the same header and actions as a recent one is a replay, even if it is signed again",

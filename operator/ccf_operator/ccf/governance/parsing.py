@@ -23,7 +23,7 @@ class _Members:
 
 @dataclass
 class UserRow:
-    """A user of the application. If it has data, `details` is `{"user_data": ...}`."""
+    """A user of the application. `details` is its data, or `{"user_data": DATA}` before CCF 7.0.13."""
 
     user_id: Annotated[str, key("userId")]
     certificate: str

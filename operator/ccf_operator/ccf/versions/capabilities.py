@@ -99,6 +99,7 @@ class Capability(StrEnum):
     GOVERNANCE_WITHOUT_API_VERSION = "GovernanceWithoutAPIVersion"
     CONSTITUTION_CHECK = "ConstitutionCheck"
     BALLOT_SUBMITTERS = "BallotSubmitters"
+    PLAIN_USER_DATA = "PlainUserData"
     STRICT_MEMBER_KEYS = "StrictMemberKeys"
     BALLOTS_BOUNDED = "BallotsBounded"
     STATE_DIGEST_ON_UPDATE = "StateDigestOnUpdate"
@@ -492,6 +493,12 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
         "#7226",
     ),
     Capability.BALLOT_SUBMITTERS: Row(since("7.0.2"), "Proposals list the members who voted.", "#7840"),
+    Capability.PLAIN_USER_DATA: Row(
+        since("7.0.13"),
+        "`userData` in `/gov/service/users` is a user's data. Earlier releases wrap it in an object with the key "
+        "`user_data`.",
+        "#8147",
+    ),
     Capability.STRICT_MEMBER_KEYS: Row(
         since("7.0.5"),
         "The sample constitutions reject a member whose encryption key is not an RSA key.",

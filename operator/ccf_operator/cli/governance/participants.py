@@ -14,7 +14,10 @@ from ccf_operator.ccf.governance.actions import ActionName, set_user
 from ccf_operator.ccf.governance.equivalence import are_equivalent
 from ccf_operator.ccf.governance.messages import Action, member_id
 from ccf_operator.ccf.governance.parsing import UserRow, parse_members, parse_service_info, parse_users
+from ccf_operator.ccf.response_parsing import parse_version
 from ccf_operator.ccf.states import VotingState
+from ccf_operator.ccf.versions.capabilities import Capability, supports
+from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.cli.arguments.key_files import KeyPair
 from ccf_operator.cli.arguments.user_files import name_of, read_bytes, refusing_bad_input
 from ccf_operator.cli.display.terminal import warn
@@ -105,9 +108,14 @@ def user_names(rows: Mapping[str, UserRow]) -> dict[str, str | None]:
     return {user: common_name(row.certificate) for user, row in rows.items()}
 
 
-def has_data(user: UserRow, data: object) -> bool:
-    """Return whether a user has this data. It compares JSON, in which true differs from 1."""
-    return json.dumps({"user_data": data}, sort_keys=True) == json.dumps(user.details, sort_keys=True)
+async def has_data(session: Session, user: UserRow, data: object) -> bool:
+    """Return whether a user is known to have this data. It compares JSON, in which true differs from 1."""
+    try:
+        version = CCFVersion.parse(await session.read("/node/version", parse_version))
+    except ValueError:
+        return False
+    expected = data if supports(version, Capability.PLAIN_USER_DATA) else {"user_data": data}
+    return json.dumps(expected, sort_keys=True) == json.dumps(user.details, sort_keys=True)
 
 
 def proposed_user(

@@ -77,7 +77,7 @@ class UserAddition:
             key_owners.report_reuse(self._files.public.parent, self._name)
         current = users.get(member_id(pem))
         validity = refuse_unusable(pem) if current is None or self._data is None else None
-        if current is not None and (self._data is None or participants.has_data(current, self._data)):
+        if current is not None and (self._data is None or await participants.has_data(session, current, self._data)):
             return f"{self._name} is already a user. {validity or ''}".strip()
         if validity and self._dry_run:
             warn(validity)

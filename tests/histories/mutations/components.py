@@ -201,6 +201,13 @@ MUTATIONS = (
     ),
     Mutation(
         19,
+        "a node is given a snapshot that its CCF version ignores",
+        "ccf.ledger.snapshots.is_ignored",
+        lambda _snapshot, **_named: False,
+        UnitTest("unit.stage.test_history", "test_candidate_that_ignores_json_receipts_gets_the_whole_compared_ledger"),
+    ),
+    Mutation(
+        19,
         "received files are not verified",
         "stage.history.find_starting_point",
         _start_from_any_snapshot,

@@ -13,7 +13,7 @@ from ccf_operator.cli.errors import Exit
 from support.docs.pages import blocks
 from unit.cli.new_networks import kubectl as kubectl
 
-IMAGE = "registry.example/ccf-app:7.0.24"
+IMAGE = "registry.example/ccf-app:7.0.34"
 
 
 def first_block(page: str, section: str, language: str) -> str:

@@ -23,9 +23,11 @@ from ccf_operator.ccf.node_responses import (
     NodeState,
 )
 from ccf_operator.model.txid import TxID
-from simulator.versions import Behaviour, Version
+from model.releases import COMMITS_BEFORE_RECONFIGURATION, LIMITS_ON_EVERY_NODE
+from simulator.versions import Behaviour, Change, Version
 
 OPENING, OPEN, RECOVERING, WAITING = "Opening", "Open", "Recovering", "WaitingForRecoveryShares"
+_parsed = cache(Version.parse)
 
 
 @cache
@@ -46,6 +48,8 @@ class Entry:
     """Whether this is the first entry of a newly elected primary."""
     signed: bool = True
     """False if no signature follows it directly. The next signed entry then signs it too."""
+    snapshot_by: str | None = None
+    """The CCF version of the primary, if it created a snapshot at this entry."""
 
 
 Log = list[Entry]
@@ -137,6 +141,10 @@ class Process:
     """Whether its messages to its peers are lost."""
     rejects_entries: bool = False
     """Whether it replies to the primary but accepts no entry (CCF facts §14.6). It still votes."""
+    has_too_many_uncommitted: bool = False
+    """Whether clients keep it at `consensus.max_uncommitted_tx_count`. The entries that it admitted still commit."""
+    has_write_backlog: bool = False
+    """Whether its disk keeps it at `ledger.max_pending_append_bytes`."""
     acks: dict[str, Ack] = field(default_factory=dict)
     """What it has received from each node since it became the primary."""
     mute: bool = False
@@ -160,7 +168,7 @@ class Process:
     partial: bool = False
     """Whether part of a candidate's ledger was unreadable."""
     startup_seqno: int = 0
-    """The seqno of the snapshot that a candidate started from."""
+    """The seqno of the snapshot that it started from."""
     lie: int = 0
     """Selects the value that a candidate reports incorrectly. See `Ccf.answers`."""
     replaying: bool = False
@@ -196,8 +204,20 @@ class Process:
         """Whether all of its threads hang."""
         return self.frozen or (self.waits_for_disk and self.written_before_hang is None)
 
-    def has(self, behaviour: Behaviour) -> bool:
-        return self.version is not None and Version.parse(self.version).has(behaviour)
+    @property
+    def is_overloaded(self) -> bool:
+        """Whether it answers application and governance requests with 503, including reads. `/node/*` is exempt."""
+        if self.has(LIMITS_ON_EVERY_NODE):
+            return self.has_too_many_uncommitted or self.has_write_backlog
+        return self.has_too_many_uncommitted and self.leads
+
+    @property
+    def ignores_primary(self) -> bool:
+        """Whether its backlog makes it drop a primary's entries and heartbeats without a reply. It still votes."""
+        return self.has_write_backlog and not self.leads and self.has(LIMITS_ON_EVERY_NODE)
+
+    def has(self, behaviour: Behaviour | Change) -> bool:
+        return self.version is not None and _parsed(self.version).has(behaviour)
 
     def reaches(self, other: Process) -> bool:
         """Return whether the network delivers its messages to `other`."""
@@ -272,6 +292,12 @@ class Process:
                     break
         return found
 
+    def voters_on(self, seqno: int) -> list[frozenset[str]]:
+        """Return the configurations whose majorities must hold an entry before this primary commits it."""
+        if self.has(COMMITS_BEFORE_RECONFIGURATION) and self.log[seqno - 1].signed:
+            return [nodes for since, nodes in self.active() if since <= seqno]
+        return [nodes for _, nodes in self.active()]
+
     def nodes(self) -> frozenset[str]:
         return self.active()[-1][1] if self.active() else frozenset()
 
@@ -293,8 +319,12 @@ class Ccf:
         """Whether nodes answer `/node/state` before they are in a service, as releases before 7.0.12 do."""
         self.replays_slowly = False
         """Whether new candidates keep replaying until a test clears their `replaying`."""
+        self.checks_startup_seqnos = False
+        """Whether joiners have snapshots, so that a primary can refuse one that starts before its own."""
+        self.started_too_early: list[str] = []
+        """The pods of the joiners that it has refused."""
         self.version: str | None = None
-        """The CCF version of new processes."""
+        """The CCF version of new processes, unless their image is one of `RELEASES`."""
 
     # Starting
 
@@ -348,7 +378,7 @@ class Ccf:
         return None
 
     def _has_quorum(self, process: Process) -> bool:
-        there = {p.node_id for p in self.group(process) if p.view <= process.view}
+        there = {p.node_id for p in self.group(process) if p.view <= process.view and not p.ignores_primary}
         return all(majority_of(nodes, there) for _, nodes in process.active())
 
     def tick(self, seconds: float = 0) -> None:
@@ -377,7 +407,8 @@ class Ccf:
     def _maybe_elect(self, process: Process) -> None:
         group = self.group(process)
         if leaders := [p for p in group if p.leads and self._has_quorum(p) and p.view >= process.view]:
-            gets_heartbeats = process.node_id in self._known(leaders[0]) and not process.rejects_entries
+            accepts_entries = not (process.rejects_entries or process.ignores_primary)
+            gets_heartbeats = process.node_id in self._known(leaders[0]) and accepts_entries
             if not process.leads and not gets_heartbeats:
                 process.primary = None
             return
@@ -396,12 +427,18 @@ class Ccf:
             process.acks = {}
             process.rejects_entries = False
             process.append(Entry(process.view, self._new("election"), elected=True))
+            if process.decrypted and status_of(process.log) == WAITING and process.has(Behaviour.NEXT_PRIMARY_OPENS):
+                self.change_status(process, OPEN)
 
     def spread(self, leader: Process, to: Iterable[Process] | None = None) -> None:
         """Replicate to the followers that are not slow, and commit."""
         known = self._known(leader) - {leader.node_id}
-        reached = [p for p in self.processes.values() if p.runs and leader.reaches(p)]
-        for follower in reached if to is None else [p for p in to if p.runs and leader.reaches(p)]:
+
+        def listens(process: Process) -> bool:
+            return process.runs and leader.reaches(process) and not process.ignores_primary
+
+        reached = list(filter(listens, self.processes.values()))
+        for follower in reached if to is None else list(filter(listens, to)):
             if follower.node_id not in known or follower.slow or follower.view > leader.view:
                 continue
             if follower.rejects_entries:
@@ -421,7 +458,7 @@ class Ccf:
         if not process.leads:
             return {node: Ack(ack.seqno, 0) for node, ack in acks.items()}
         for peer in self.group(process):
-            if peer.node_id in acks and peer.view <= process.view:
+            if peer.node_id in acks and peer.view <= process.view and not peer.ignores_primary:
                 acks[peer.node_id] = Ack(acks[peer.node_id].seqno if peer.rejects_entries else len(peer.log), 10)
         return acks
 
@@ -430,11 +467,11 @@ class Ccf:
 
     def _commit(self, leader: Process) -> None:
         log = leader.log
-        group = self.group(leader)
+        group = [p for p in self.group(leader) if not p.ignores_primary]
         for seqno in range(len(signed_part(log)), leader.commit, -1):
             entry = log[seqno - 1]
             have = {p.node_id for p in group if len(p.log) >= seqno and p.log[seqno - 1] == entry}
-            if entry.view == leader.view and all(majority_of(nodes, have) for _, nodes in leader.active()):
+            if entry.view == leader.view and all(majority_of(nodes, have) for nodes in leader.voters_on(seqno)):
                 leader.commit = seqno
                 return
 
@@ -447,6 +484,10 @@ class Ccf:
             return
         if joiner.certificate != f"PEM {service_of(leader.log)}":
             joiner.alive = False  # It cannot verify the certificate of its join target (CCF facts §7.1).
+            return
+        if self.checks_startup_seqnos and joiner.startup_seqno < leader.startup_seqno:
+            self.started_too_early.append(joiner.pod)
+            joiner.alive = False  # StartupSeqnoIsOld
             return
         joiner.registered, joiner.row_in = True, service_of(leader.log)
         if status_of(leader.log) in (OPENING, RECOVERING) and joiner.node_id not in leader.nodes():
@@ -468,6 +509,10 @@ class Ccf:
     def change_status(self, leader: Process, status: str) -> None:
         leader.append(Entry(leader.view, self._new(status), status=status))
 
+    def create_snapshot(self, leader: Process) -> None:
+        leader.append(Entry(leader.view, self._new("snapshot"), snapshot_by=leader.version))
+        self.spread(leader)
+
     def begin_reading(self, leader: Process, ticks: int) -> None:
         """Start reading the private ledger on each node that knows of the last recovery share."""
         for process in self.group(leader):
@@ -475,7 +520,7 @@ class Ccf:
                 process.reading = ticks
 
     def end_of_reading(self, process: Process) -> None:
-        """Finish reading. A node opens the service only if it is the primary at this moment (CCF facts §8.8)."""
+        """Finish reading. Before 7.0.18, a node opens the service only if it is the primary now (CCF facts §8.8)."""
         process.reading = 0
         if process.rotten:
             process.alive = process.leads = False

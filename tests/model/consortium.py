@@ -8,6 +8,7 @@ from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.ccf.governance.state import GovernanceState, MemberState, ProposalState
 from ccf_operator.ccf.unusable_answer import UnusableAnswer
 from model.ccf_model import Process, service_of, status_of
+from model.recent_proposals import RecentProposals
 
 MEMBER, ALICE = "0e" * 32, "a1" * 32
 TRUST, REMOVE = "transition_node_to_trusted", "remove_node"
@@ -27,6 +28,7 @@ class Consortium:
     open: list[tuple[str, ProposalState]] = field(default_factory=list)
     """Open proposals, each with the key of its service."""
     made: int = 0
+    recent: RecentProposals = field(default_factory=RecentProposals)
     lists_proposals: bool = True
     """Whether the request for the proposals succeeds."""
 
@@ -38,6 +40,10 @@ class Consortium:
 
     def said(self, process: Process) -> GovernanceState:
         """Return the governance state that a node reports."""
+        if process.is_overloaded:
+            text = "Too many transactions pending commit on the service."
+            failure = UnusableAnswer.of("GET /gov/service/members", 503, text, "TooManyPendingTransactions")
+            return GovernanceState(problem=str(failure), unusable=(failure,))
         members = (MemberState(ALICE, "Active", "PEM", recovers=True),)
         if self.has_operator_member:
             members += (MemberState(MEMBER, "Active" if self.acknowledged else "Accepted", "PEM", recovers=False),)

@@ -9,6 +9,7 @@ from functools import cache
 
 from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.ccf.governance.gov_api import GovernanceError
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.constitution.opening import POSSIBLE
 from ccf_operator.domain import effects as fx
@@ -29,7 +30,7 @@ def may_give_up(history: History, pod: Pod) -> bool:
     is_silent = not history.responds_to_operator(pod)
     is_disk_suspect = pod.has_sync_container or not process.has(Behaviour.LEDGER_WRITTEN_BY_TASK)
     has_evident_disk_fault = process.waits_for_disk and is_disk_suspect
-    accepts_no_entries = process.rejects_entries or len(process.log) >= process.gets
+    accepts_no_entries = process.rejects_entries or process.ignores_primary or len(process.log) >= process.gets
     is_at_fault = process.frozen or accepts_no_entries or (is_silent and not has_evident_disk_fault)
     return is_at_fault or pod.name in history.spec.rollout.replace
 
@@ -72,18 +73,32 @@ class GovernedHistory(History):
                 self.consortium.acknowledged |= self._forwarding_target(through) is not None
             case fx.Propose(through, actions=actions):
                 if (leader := self._forwarding_target(through)) is not None:
+                    self._require_valid_time(leader, actions)
                     self._propose(leader, actions)
-            case fx.Withdraw(proposal_id=gone):
-                self.consortium.open = [one for one in self.consortium.open if one[1].proposal_id != gone]
+            case fx.Withdraw(through, proposal_id=gone):
+                if not self._meets_overload(through):
+                    self.consortium.open = [one for one in self.consortium.open if one[1].proposal_id != gone]
             case _:
                 super().carry_out(effect, status)
 
     def _forwarding_target(self, through: str) -> Process | None:
-        """Return the primary to which a node forwards its requests."""
+        """Return the primary to which a node forwards a governance request, if both admit it."""
         pod = self.cluster.pods.get(through)
         if pod is None or not self.responds_to_operator(pod) or pod.process is None or not pod.process.log:
             return None
-        return self.ccf.leader(service_of(pod.process.log))
+        return None if self._meets_overload(through) else self.ccf.leader(service_of(pod.process.log))
+
+    def _meets_overload(self, through: str) -> bool:
+        """Return whether a node or its primary answers a governance request with 503."""
+        node = self.ccf.processes.get(through)
+        leader = self.ccf.leader(service_of(node.log)) if node is not None else None
+        return any(process is not None and process.is_overloaded for process in (node, leader))
+
+    def _require_valid_time(self, leader: Process, actions: tuple[Action, ...]) -> None:
+        try:
+            self.consortium.recent.submit_with_client(leader, MEMBER, actions, self.now.timestamp())
+        except GovernanceError as error:
+            raise Violation(f"CCF refuses a proposal of the operator member: {error}") from error
 
     def _propose(self, leader: Process, actions: tuple[Action, ...]) -> None:
         if not self.alone or any(action["name"] == OPENING_ACTION for action in actions):
@@ -147,6 +162,8 @@ class GovernedHistory(History):
         """Vote for the proposal in the status. No vote is requested if the operator member decides alone."""
         leader, own = self.leader(), self.status.operator_member
         if leader is None or status_of(leader.log) != OPEN or own is None or own.proposal is None:
+            return
+        if leader.is_overloaded:
             return
         assert not self.alone
         for service, proposal in list(self.consortium.open):

@@ -69,6 +69,7 @@ from model.checks.status_invariants import (
 from model.consortium import ALICE, Consortium
 from model.joiner_logs import JoinerLogs
 from model.kubernetes_model import IMAGE, IMAGES, PULLED, Kubernetes, Pod, Violation, requested_memory
+from model.releases import COMMITS_BEFORE_RECONFIGURATION, RELEASES
 from model.signs_of_life import Rechecks, SignsOfLife, stop_and_name_as_advised
 from support.required_actions import node_ids_to_remove, nodes_to_trust
 from support.specs.effective import effective_spec
@@ -551,7 +552,7 @@ class History:
         leader = self.leader()
         if leader is None or status_of(leader.log) != OPEN:
             leader = self.recovering_leader()
-        if leader is None or status_of(leader.log[: leader.commit]) != OPEN:
+        if leader is None or status_of(leader.log[: leader.commit]) != OPEN or leader.is_overloaded:
             return
         followers = None if to is None else [self.process(n) for n in to if n in self.cluster.pods]
         self.ccf.write(leader, followers)
@@ -619,10 +620,11 @@ class History:
             self.consortium.propose(leader, ALICE, (*map(remove_node, sorted(leader.nodes() - nodes)), *trust))
 
     def _requested_nodes(self) -> frozenset[str] | None:
-        """Return the trusted nodes after the changes that the status requests, or None if it requests none."""
+        """Return the trusted nodes after the changes that the status requests, or None if the members make none."""
         leader = self.leader()
         if (
             leader is None
+            or leader.is_overloaded
             or status_of(leader.log) != OPEN
             or not self.requires_action(ActionKind.TRUST_OR_REMOVE_NODES)
         ):
@@ -846,7 +848,7 @@ class History:
         if any(pattern_problems(self.spec.extra_interfaces)):
             self.spec = self.spec.model_copy(update={"extra_interfaces": []})
             self.generation += 1
-        if self.spec.image not in IMAGES:
+        if self.spec.image not in (*IMAGES, *RELEASES):
             self.correct_image()
         self.roll_out(paused=False)
         for machine in self.cluster.machines.values():
@@ -864,6 +866,7 @@ class History:
         for process in self.ccf.processes.values():
             process.frozen = process.mute = process.slow = False
             process.drops_incoming = process.drops_outgoing = process.rejects_entries = False
+            process.has_too_many_uncommitted = process.has_write_backlog = False
             process.answers_after = 0.0
             process.side = 0
             process.gets = 10**6
@@ -1012,7 +1015,15 @@ class History:
 
     def check(self) -> None:
         """Check the invariants that must hold at every moment."""
+        self._record_commits_before_reconfigurations()
         self.invariants.check(self)
+
+    def _record_commits_before_reconfigurations(self) -> None:
+        """Such a primary can lack a quorum for new writes, but its clients see the earlier ones commit."""
+        for process in self.ccf.processes.values():
+            is_primary = process.leads and process.runs
+            if is_primary and process.has(COMMITS_BEFORE_RECONFIGURATION) and len(process.active()) > 1:
+                self.record_committed(process)
 
     def check_nothing_is_lost(self) -> None:
         """Check that the current service has every entry that clients saw committed."""

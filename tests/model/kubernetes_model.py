@@ -45,6 +45,7 @@ from model.ccf_model import (
     service_of,
 )
 from model.image_probes import ImageProbes
+from model.releases import RELEASES
 from model.storage_driver import StorageDriver, repeated_event
 from simulator.versions import Version
 
@@ -54,7 +55,7 @@ IMAGES = (IMAGE, "ccf:8")
 """The images that can be pulled and that work."""
 CRASHING_IMAGE = "ccf:7-crashes"
 """An image that can be pulled, but whose nodes crash at startup."""
-PULLED = frozenset({*IMAGES, CRASHING_IMAGE})
+PULLED = frozenset({*IMAGES, *RELEASES, CRASHING_IMAGE})
 """All images that can be pulled."""
 STORAGE_CLASSES = ("standard", "fast")
 """The existing StorageClasses. The first is the default."""
@@ -819,6 +820,7 @@ class Kubernetes:
             )
         assert pod.process is not None
         self.machines[pod.machine or ""].cached.append(disk)
+        pod.process.version = RELEASES.get(pod.image, pod.process.version)
         pod.process.cached_in_vm = self.cached_in_vms if pod.record.own_vm else 0
         pod.process.replies_before_writing = Version.parse(pod.record.image_version or "6.0.0") >= _EARLY_REPLIES
         if pod.image == CRASHING_IMAGE:

@@ -12,6 +12,7 @@ from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import Phase
 from ccf_operator.model.names import NODE_PORT, OPERATOR_PORT
 from histories.hangs.hang_events import reconnect
+from histories.service.load_events import end_overload
 from histories.service.power_events import UNSYNCED
 from model.checks.hang_invariants import commits, participants
 from model.governed import may_give_up
@@ -47,6 +48,7 @@ def _repair_other_faults(history: HangHistory) -> None:
     history.cluster.sticks.clear()
     history.free_stuck()
     history.ccf.next_joiners_get.clear()
+    end_overload(history)
     for machine in history.cluster.machines.values():
         machine.cordoned = False
     for process in history.ccf.processes.values():

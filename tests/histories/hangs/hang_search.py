@@ -26,8 +26,8 @@ _THEMES = (
 )
 """A history draws its other faults from two of these, which makes it likely that related faults meet."""
 _CLOUD = ("replace host", "reclaim host", "zone failure", "capacity", "day", "delete surplus")
-_RELEASE = "7.0.24"
-"""A CCF release in which a node with a hung disk still responds."""
+_RELEASE = "7.0.34"
+"""A CCF release in which a node with a hung disk still responds, and every node has limits for overload."""
 
 
 @dataclass(frozen=True)
@@ -104,6 +104,13 @@ def _disk_trouble(random: Random, setup: Setup) -> tuple[Setup, list[tuple[str, 
     return replace(setup, version=_RELEASE), plot
 
 
+def _overload(random: Random) -> list[tuple[str, ...]]:
+    """Return a plot in which nodes answer with 503 while another fault needs a repair."""
+    limit, fault = ("too many uncommitted", "write backlog"), ("exit", "new image", "run", *HANGS)
+    ending = ("end overload", "exit", "end hangs", *limit)
+    return [("write", "future proposals"), limit, (*limit, "write"), fault, ("run",), ending, ("run briefly",)]
+
+
 def _interrupted_recovery(random: Random, nodes: int) -> list[tuple[str, ...]]:
     """Return a plot in which a recovery is aborted at any moment. The quorum loss is real, or wrongly declared."""
     moment, abort = ("pass", "passes", "run briefly", "until winner"), ("abort", "abort and resume", "abort and resume")
@@ -131,6 +138,8 @@ def script_of(seed: int) -> Script:
         plot = _interrupted_recovery(random, setup.nodes)
     if seed % 20 in (8, 19):
         plot = _stalled_joiners()
+    if seed % 10 == 4:
+        plot = _overload(random)
     if random.random() < 0.25:
         plot += [("run",), *_random_plot(random, setup.nodes)]
     for _ in range(random.randrange(4)):

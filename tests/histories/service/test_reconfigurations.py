@@ -14,10 +14,11 @@ from hypothesis import strategies as st
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.service_status import Verdict
+from ccf_operator.domain.recovery.ranking import best_candidate
 from histories.search import SEARCH
 from histories.service.events import Event, apply_events, event_sequence, events
 from histories.service.late_votes import requested_nodes
-from model.ccf_model import Process, majority_of
+from model.ccf_model import Entry, Process, majority_of
 from model.history import History
 from model.steps.running_service import backups, living, primary, wait
 from model.steps.scenarios import (
@@ -232,6 +233,44 @@ def test_approval_is_required_if_too_few_members_of_the_new_configuration_have_a
     assert not has_winner(history)
 
 
+def write_before_a_dead_configuration(version: str) -> tuple[History, Entry]:
+    """Return a network whose vote for a fourth node can never commit, and a write that precedes the vote.
+
+    Only the primary and one backup hold the write. They are a majority of three nodes, but not of four.
+    """
+    history = opened(3)
+    history.spec = history.spec.model_copy(update={"nodes": 4})
+    history.generation += 1
+    history.settle()
+    leader, (joiner,) = primary(history), joiners(history)
+    leader.version, nodes = version, requested_nodes(history, leader)
+    history.write(to=[])
+    kill(history, backups(history)[0].pod, joiner.pod)
+    history.ccf.change_nodes(leader, nodes)
+    history.check()
+    return history, leader.log[-2]
+
+
+@pytest.mark.parametrize(("version", "commits"), [("7.0.24", False), ("7.0.25", True)])
+def test_write_before_a_dead_configuration_survives_whether_or_not_it_commits(version: str, commits: bool) -> None:
+    history, write = write_before_a_dead_configuration(version)
+    assert (write in history.committed.values()) is commits
+    recovers_unaided(history)
+    assert write in primary(history).log
+
+
+@pytest.mark.parametrize("lost_volumes", [1, 2])
+def test_commit_before_a_dead_configuration_is_lost_only_with_an_approval(lost_volumes: int) -> None:
+    history, write = write_before_a_dead_configuration("7.0.34")
+    holders = [process.pod for process in living(history) if write in process.log]
+    kill(history)
+    for pod in holders[:lost_volumes]:
+        history.cluster.claims[history.status.node(pod).volume].damage = 1
+    reconcile_until(history, lambda: has_winner(history) or history.status.reason == Reason.APPROVAL_REQUIRED)
+    assert write in history.ccf.processes[best_candidate(history.status.attempt).node].log or not has_winner(history)
+    assert (history.status.reason == Reason.APPROVAL_REQUIRED) or lost_volumes == 1
+
+
 def can_continue(history: History) -> bool:
     """Return whether the model would elect a primary if every fault except the deaths healed."""
     ccf = copy.deepcopy(history.ccf)
@@ -257,13 +296,16 @@ FAULTS = ("pass", "passes", "write", "kill", "freeze", "mute", "slow", "partitio
 @given(
     nodes=st.sampled_from([3, 5, 5]),
     before=events(*FAULTS, least=0, most=3),
-    vote=st.builds(Event, st.just("late vote"), st.integers(0, 4), st.integers(0, 3)),
+    vote=st.builds(Event, st.sampled_from(["late vote", "vote behind a write"]), st.integers(0, 4), st.integers(0, 3)),
     after=events(*FAULTS, least=0, most=12),
 )
 def test_recovery_starts_for_a_provable_loss_and_never_while_the_service_can_continue(
     nodes: int, before: list[Event], vote: Event, after: list[Event]
 ) -> None:
     history = waiting_joiners(nodes)
+    if vote.kind == "vote behind a write":
+        for process in living(history):
+            process.version = "7.0.34"
     for event in [*before, vote, *after]:
         apply_events(history, [event])
         assert history.status.attempt is None or not can_continue(history)

@@ -25,7 +25,7 @@ def participants(history) -> set[str]:
     if leader is None:
         return set()
     following = (node for node in history.ccf.group(leader) if node.primary == leader.node_id)
-    return {node.node_id for node in following if node is leader or not node.rejects_entries}
+    return {node.node_id for node in following if node is leader or not (node.rejects_entries or node.ignores_primary)}
 
 
 def commits(history, without: frozenset[str] = frozenset()) -> bool:

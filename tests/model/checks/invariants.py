@@ -43,6 +43,7 @@ from model.checks.durability_invariants import StandingTerms, check_durable_cond
 from model.checks.loss_verdicts import LossVerdicts
 from model.checks.silent_waits import SilenceTimer
 from model.kubernetes_model import Violation
+from simulator.versions import Behaviour
 
 if TYPE_CHECKING:
     from model.history import History
@@ -552,7 +553,8 @@ class Invariants:
         if history.status.service.public_key == key:
             return  # The status was outdated. The service has opened, and the status is rebuilt from it.
         mine = _live_processes(history, key, self._said_gone)
-        dead_end = any(p.decrypted for p in mine) and any(status_of(p.log) == WAITING for p in mine)
+        missed_opening = any(p.decrypted and not p.has(Behaviour.NEXT_PRIMARY_OPENS) for p in mine)
+        dead_end = missed_opening and any(status_of(p.log) == WAITING for p in mine)
         has_own_node = any(pod.process is p for pod in history.cluster.pods_and_orphans() for p in mine)  # Rule 46
         if has_own_node and _could_form_quorum(history, key, self._said_gone) and not dead_end:
             raise Violation(f"attempt {before.number} is given up ({ended.message}), but its network lives")

@@ -40,9 +40,6 @@ NODE_BACKOFF = Backoff(timedelta(seconds=5), timedelta(minutes=5))
 PLACING_WAIT = timedelta(seconds=15)
 """How long joiners that need a new volume wait for a joiner on an existing volume to be scheduled."""
 
-FASTEST_START = timedelta(seconds=1)
-"""A joiner's pod needs at least this long to send its first request."""
-
 
 def service_joiners(status: NetworkStatus) -> list[NodeRecord]:
     """Return the recorded joiners of the service, without those that the current recovery attempt created."""
@@ -102,9 +99,6 @@ def next_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> NewJoiner | 
 def _can_target_take_joiner(context: ReadOnlyContext, wanted: WantedJoiners) -> bool:
     """Return whether the primary can give one more joiner what it needs to start."""
     target = wanted.target
-    answers = context.answers(target)
-    if answers is not None and answers.ready_gov is False and wanted.spec.ledger_signatures.delay > FASTEST_START:
-        return False  # It closes TLS connections until its first signature, and a joiner then exits (CCF facts §7.1).
     if target.backfill is not None:
         return False  # It has no ledger to send, and refuses joiners that start before its snapshot.
     if is_copying_long_ledger(context, target):

@@ -268,16 +268,6 @@ def test_joiner_has_a_deadline_if_its_volume_might_have_to_move(
     assert (joiner.move_deadline is not None) is has_deadline
 
 
-@pytest.mark.parametrize(
-    ("delay", "is_ready", "waits"), [("10s", False, True), ("10s", True, False), ("1000ms", False, False)]
-)
-def test_joiner_waits_for_a_late_first_signature(delay: str, is_ready: bool, waits: bool) -> None:
-    """The target closes TLS connections until then, and the joiner would exit (CCF facts §7.1)."""
-    target = replace(answers("a", primary="a"), ready_gov=is_ready)
-    joiner = planned_joiner(status(A), answers={"a": target}, spec=spec(ledgerSignatures={"delay": delay}))
-    assert (joiner is None) is waits
-
-
 def test_short_ledger_is_backfilled_if_the_primary_started_from_a_snapshot() -> None:
     primary = answers("a", primary="a", last_signed=20)
     assert primary.state is not None

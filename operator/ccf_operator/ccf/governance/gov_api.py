@@ -268,15 +268,21 @@ class GovernanceClient:
         """
         request = messages.proposal(actions, self._created_at())
         try:
-            answer = await self.post(member.sign(request))
+            answer = await self._post_as_new(member, request)
         except GovernanceError as error:
-            if error.earliest_created_at is None and error.refusal is not Refusal.PROPOSAL_REPLAY:
+            if error.earliest_created_at is None:
                 raise
-            # An equal proposal can have this time already, so only a nonce makes the signed bytes new.
-            created_at = error.earliest_created_at or request.created_at
-            distinct = replace(request, created_at=created_at, nonce=secrets.token_hex(8))
-            answer = await self.post(member.sign(distinct))
+            answer = await self._post_as_new(member, replace(request, created_at=error.earliest_created_at))
         return Proposal(*parse_proposal_reply(answer.body), answer.transaction_id)
+
+    async def _post_as_new(self, member: Member, request: Request) -> Answer:
+        """Send a proposal. If CCF has one with equal actions and an equal time, add a nonce to the signed bytes."""
+        try:
+            return await self.post(member.sign(request))
+        except GovernanceError as error:
+            if error.refusal is not Refusal.PROPOSAL_REPLAY:
+                raise
+        return await self.post(member.sign(replace(request, nonce=secrets.token_hex(8))))
 
     async def withdraw(self, member: Member, proposal_id: str) -> None:
         await self.post(member.sign(messages.withdrawal(proposal_id, self._created_at())))

@@ -2,7 +2,6 @@ from __future__ import annotations
 
 import asyncio
 import base64
-import hashlib
 import json
 import re
 from collections.abc import AsyncIterator
@@ -25,7 +24,7 @@ from ccf_operator.ccf.governance.actions import (
 )
 from ccf_operator.ccf.governance.gov_api import GovernanceError, NotCommitted, Refusal
 from ccf_operator.ccf.governance.messages import YES, Message
-from simulator import gov_proposals, http1, tls
+from simulator import http1, tls
 from simulator.gov_types import Request
 from simulator.identity import endorse, signing_request
 from support.consortium import member_messages
@@ -223,18 +222,6 @@ def test_actions_omit_unset_arguments() -> None:
     assert certificate_time(0) == "700101000000Z"
 
 
-@pytest.fixture
-def replays_by_signed_bytes(monkeypatch) -> None:
-    """From 7.0.34, CCF recognizes a replay by the signed bytes, and not by the signature."""
-    check = gov_proposals._check_replay
-
-    def check_signed_bytes(tx, message, _digest, proposal_id):
-        check(tx, message, hashlib.sha256(message.protected + message.payload).digest(), proposal_id)
-
-    monkeypatch.setattr(gov_proposals, "_check_replay", check_signed_bytes)
-
-
-@pytest.mark.usefixtures("replays_by_signed_bytes")
 async def test_equal_proposals_within_one_second_are_separate_proposals(monkeypatch) -> None:
     member, actions = MEMBERS[0], [trigger_snapshot()]
     async with serving(_node()) as (_, client):
@@ -246,8 +233,12 @@ async def test_equal_proposals_within_one_second_are_separate_proposals(monkeypa
             await client.post(gov_api.proposal(member, actions, created_at=NOW))
         assert caught.value.refusal is Refusal.PROPOSAL_REPLAY
 
+        # CCF reports a replay before it reports that the time is too old.
+        for ahead in range(1, 5):
+            await client.post(gov_api.proposal(member, actions, created_at=NOW + ahead))
+        assert await client.propose(member, actions) not in made
 
-@pytest.mark.usefixtures("replays_by_signed_bytes")
+
 async def test_proposal_is_accepted_after_proposals_from_the_future() -> None:
     member, actions, future = MEMBERS[0], [trigger_snapshot()], 9_000_000_000
     async with serving(_node()) as (_, client):

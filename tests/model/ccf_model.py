@@ -23,8 +23,7 @@ from ccf_operator.ccf.node_responses import (
     NodeState,
 )
 from ccf_operator.model.txid import TxID
-from model.releases import COMMITS_BEFORE_RECONFIGURATION, LIMITS_ON_EVERY_NODE
-from simulator.versions import Behaviour, Change, Version
+from simulator.versions import Behaviour, Version
 
 OPENING, OPEN, RECOVERING, WAITING = "Opening", "Open", "Recovering", "WaitingForRecoveryShares"
 _parsed = cache(Version.parse)
@@ -207,16 +206,15 @@ class Process:
     @property
     def is_overloaded(self) -> bool:
         """Whether it answers application and governance requests with 503, including reads. `/node/*` is exempt."""
-        if self.has(LIMITS_ON_EVERY_NODE):
-            return self.has_too_many_uncommitted or self.has_write_backlog
-        return self.has_too_many_uncommitted and self.leads
+        limits_count = self.has_too_many_uncommitted and (self.leads or self.has(Behaviour.BACKUPS_PUSH_BACK))
+        return limits_count or (self.has_write_backlog and self.has(Behaviour.LEDGER_BACKLOG_PUSHES_BACK))
 
     @property
     def ignores_primary(self) -> bool:
         """Whether its backlog makes it drop a primary's entries and heartbeats without a reply. It still votes."""
-        return self.has_write_backlog and not self.leads and self.has(LIMITS_ON_EVERY_NODE)
+        return self.has_write_backlog and not self.leads and self.has(Behaviour.LEDGER_BACKLOG_PUSHES_BACK)
 
-    def has(self, behaviour: Behaviour | Change) -> bool:
+    def has(self, behaviour: Behaviour) -> bool:
         return self.version is not None and _parsed(self.version).has(behaviour)
 
     def reaches(self, other: Process) -> bool:
@@ -294,7 +292,7 @@ class Process:
 
     def voters_on(self, seqno: int) -> list[frozenset[str]]:
         """Return the configurations whose majorities must hold an entry before this primary commits it."""
-        if self.has(COMMITS_BEFORE_RECONFIGURATION) and self.log[seqno - 1].signed:
+        if self.has(Behaviour.COMMITS_BEFORE_RECONFIGURATION) and self.log[seqno - 1].signed:
             return [nodes for since, nodes in self.active() if since <= seqno]
         return [nodes for _, nodes in self.active()]
 

@@ -69,8 +69,9 @@ from model.checks.status_invariants import (
 from model.consortium import ALICE, Consortium
 from model.joiner_logs import JoinerLogs
 from model.kubernetes_model import IMAGE, IMAGES, PULLED, Kubernetes, Pod, Violation, requested_memory
-from model.releases import COMMITS_BEFORE_RECONFIGURATION, RELEASES
+from model.releases import RELEASES
 from model.signs_of_life import Rechecks, SignsOfLife, stop_and_name_as_advised
+from simulator.versions import Behaviour
 from support.required_actions import node_ids_to_remove, nodes_to_trust
 from support.specs.effective import effective_spec
 
@@ -1022,7 +1023,7 @@ class History:
         """Such a primary can lack a quorum for new writes, but its clients see the earlier ones commit."""
         for process in self.ccf.processes.values():
             is_primary = process.leads and process.runs
-            if is_primary and process.has(COMMITS_BEFORE_RECONFIGURATION) and len(process.active()) > 1:
+            if is_primary and process.has(Behaviour.COMMITS_BEFORE_RECONFIGURATION) and len(process.active()) > 1:
                 self.record_committed(process)
 
     def check_nothing_is_lost(self) -> None:

@@ -12,7 +12,7 @@ from ccf_operator.ccf.governance.actions import set_member_data
 from ccf_operator.ccf.governance.gov_api import Answer, GovernanceClient, GovernanceError
 from ccf_operator.ccf.governance.messages import Action, Request
 from model.ccf_model import Process
-from model.releases import REPLAYS_BY_SIGNED_BYTES
+from simulator.versions import Behaviour
 
 WINDOW = 100
 _ENDPOINT = "POST /gov/members/proposals:create"
@@ -35,7 +35,7 @@ class RecentProposals:
     def submit(self, leader: Process, proposer: str, request: Request) -> None:
         """Record a proposal that has a new signature. Raises GovernanceError if the primary refuses it."""
         key = request.created_at, repr((proposer, request.header, request.payload))
-        if key in self.known and leader.has(REPLAYS_BY_SIGNED_BYTES):
+        if key in self.known and leader.has(Behaviour.REPLAYS_IGNORE_THE_SIGNATURE):
             raise GovernanceError(_ENDPOINT, 400, "ProposalReplay", "Proposal submission replay")
         if request.created_at < self.earliest_time:
             message = f"The time must be at least {self.earliest_time:010d}"

@@ -20,7 +20,7 @@ from model.ccf_model import OPEN, Log, Process, created_at, last_tx_id, status_o
 from model.deferred_history import ScrubbedHistory
 from model.governed import GovernedHistory
 from model.kubernetes_model import Kubernetes, Pod, Violation
-from model.releases import IGNORES_JSON_SNAPSHOTS, RELEASES
+from model.releases import RELEASES
 from simulator.versions import Behaviour, Version
 
 _FREE_BYTES = 2**30
@@ -96,7 +96,7 @@ class SnapshotKubernetes(Kubernetes):
         snapshot = self.claims[pod.volume].staged[pod.record.generation].snapshot
         if pod.process is None or snapshot is None:
             return
-        is_ignored = pod.process.has(IGNORES_JSON_SNAPSHOTS) and has_json_receipt(
+        is_ignored = pod.process.has(Behaviour.ONLY_COSE_SNAPSHOT_RECEIPTS) and has_json_receipt(
             self._ledger_to_start_from(pod), snapshot
         )
         pod.process.startup_seqno = 0 if is_ignored else snapshot
@@ -139,7 +139,7 @@ class UpgradeHistory(ScrubbedHistory, GovernedHistory):
         leader = self.leader()
         nodes = [node for node in self.ccf.processes.values() if leader and node.node_id in leader.nodes()]
         writes_json = any(node.alive and not node.has(Behaviour.COSE_SNAPSHOT_RECEIPTS) for node in nodes)
-        if writes_json and any(node.has(IGNORES_JSON_SNAPSHOTS) for node in nodes):
+        if writes_json and any(node.has(Behaviour.ONLY_COSE_SNAPSHOT_RECEIPTS) for node in nodes):
             raise Violation("a trusted node ignores the snapshots that another one creates")
 
 

@@ -235,7 +235,7 @@ def test_memory_warning_compares_the_rss_with_the_limit(scrapes, check, rss, lim
 
 
 def test_memory_warning_fires_although_the_working_set_omits_reused_pages(scrapes, check):
-    """The figures are those of a real node whose pages were all in use (CCF facts §14.9)."""
+    """The figures are those of a node of 7.0.0-dev7 whose pages were all in use. CCF facts §14.9 explains them."""
     scrapes.add(measured(scenarios.opened()), 6)
     usage = {'container_memory_rss{job="kubelet"': 483, 'container_memory_working_set_bytes{job="kubelet"': 123}
     labels = f'namespace="prod",pod="{node_name("bank", "0a1b2c3d-4e5f", 12)}",container="{CCF}"'

@@ -16,8 +16,8 @@ DEFAULT_REQUESTS: dict[str, int | str] = {"cpu": "100m", "memory": "256Mi"}
 """The default resource requests of the CCF container. They are not zero, so that nodes are not evicted first.
 
 They cover the recovery of a 1 GB ledger from snapshots, which used 173 MB with 20 KB entries, and 235 MB with 8 KB
-entries (CCF facts §14.5). They do not cover a recovery without snapshots. That used 294 MB for the replay, and the
-primary peaked at 1.8 GB while two joining nodes copied the ledger.
+entries, on CCF 7.0.0-dev7. They do not cover a recovery without snapshots. That used 294 MB for the replay, and the
+primary peaked at 1.8 GB while two joining nodes copied the ledger (CCF facts §14.5).
 The API server writes the default into each spec, so changing it would replace the nodes of every network.
 """
 

@@ -190,7 +190,7 @@ async def open_session(
 async def _query_until_ready(open_routes: Routes, network: Network, node: str | None) -> Mapping[str, NodeAnswers]:
     """Query the nodes, and repeat that for a short time while the session's node is not ready for members.
 
-    A new node closes their connections until it has committed its certificate (CCF facts §1). The status can ask the
+    A new node refuses their connections until it has committed its certificate (CCF facts §1). The status can ask the
     members to open the service before then.
     """
     clock = asyncio.get_running_loop().time

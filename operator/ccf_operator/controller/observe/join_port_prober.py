@@ -62,7 +62,7 @@ class JoinPortProber:
 
     async def _probe(self, node: Target, reading: Reading[JoinPort]) -> JoinPort | None:
         """Return the state of the port, or None if a failed handshake would show nothing about the policy."""
-        # A node closes these connections until its certificate is committed. It serves the members from then on.
+        # A node refuses these connections until its certificate is committed. It serves the members from then on.
         if not await self._is_ready(node):
             return None
         if await self._handshake(node, reading):

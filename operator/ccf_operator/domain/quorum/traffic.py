@@ -21,7 +21,7 @@ from ccf_operator.domain.quorum.service import ServiceView, view_recorded_servic
 from ccf_operator.model import labels
 
 MISSED_AFTER = timedelta(seconds=6)
-"""How long the primary must have had no reply from a node. A busy node has needed 5.4 s for one (CCF facts §14.5)."""
+"""How long the primary must have had no reply from a node. A busy node has needed 5.4 s for one on 7.0.0-dev7."""
 MISSED_AFTER_ELECTION = timedelta(seconds=1)
 """The same for a node that has acknowledged nothing to this primary, such as the previous primary.
 

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from e2e.cluster.layout import HOST_ADDRESS
+from e2e.harness.backup_volume import BACKUP_PVC
 from e2e.harness.cli_user import prepare_cli_user
 from e2e.harness.faults import LocalCluster
 from e2e.harness.network import Setting
@@ -24,12 +25,6 @@ AZURE_KEYS = {
     "kind": "Secret",
     "metadata": {"name": "keys"},
     "stringData": {"AZURE_STORAGE_ACCOUNT": ACCOUNT, "AZURE_STORAGE_KEY": KEY},
-}
-BACKUP_PVC = {
-    "apiVersion": "v1",
-    "kind": "PersistentVolumeClaim",
-    "metadata": {"name": "kept"},
-    "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}},
 }
 
 

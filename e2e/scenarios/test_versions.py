@@ -2,20 +2,27 @@
 
 from __future__ import annotations
 
+import json
 import os
 import shlex
 import time
 from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 import pytest
 
 from ccf_operator.ccf.governance.actions import add_virtual_host_data
+from ccf_operator.ccf.governance.messages import Action
+from ccf_operator.cli.new_network.options import read_constitution
+from e2e.harness.backup_volume import BACKUP_PVC
+from e2e.harness.cli_user import prepare_cli_user
 from e2e.harness.consortium import retry
-from e2e.harness.environment import selected_ccf_version, simulator_image
+from e2e.harness.environment import Environment, selected_ccf_version, simulator_image
 from e2e.harness.network import Network
-from e2e.harness.operator_member import NewNetwork
-from e2e.harness.operator_member import governed as governed
+from e2e.harness.operator_member import NewNetwork, add_operator_member
+from e2e.harness.waiting import eventually
 
 pytestmark = pytest.mark.extended
 
@@ -54,13 +61,16 @@ def newest(setting) -> dict[str, Any]:
 
 @pytest.mark.extended(minutes=7)
 def test_network_is_upgraded_from_ccf_6_in_two_steps_and_then_recovers(
-    governed: NewNetwork, newest: dict[str, Any], measured: Callable[[str, object], None]
+    network: NewNetwork, environment: Environment, newest: dict[str, Any], measured: Callable[[str, object], None]
 ) -> None:
-    """Follows docs/operate/upgrade-ccf.md while a client writes."""
+    """Follows docs/operate/upgrade-ccf.md while a client writes. Frequent scrubs shorten the waits for snapshots."""
     bridge = spec_of(BRIDGE)
-    bank = governed(**spec_of(SIX))
+    bank = network(spec={**spec_of(SIX), "pods": {"hostSpread": "Preferred"}, "storage": {"scrubInterval": "10s"}})
+    add_operator_member(bank, environment)
+    bank.consortium = replace(bank.consortium, constitution=read_constitution(()))
+    bank.open_with_writer()
     for step in (bridge, newest):
-        _allow_code(bank, step["image"])
+        _accept(bank, add_virtual_host_data(_host_data(bank, step["image"])))
 
     original = bank.uids()
     bank.kubectl.apply(bank.manifest(**newest))
@@ -71,31 +81,53 @@ def test_network_is_upgraded_from_ccf_6_in_two_steps_and_then_recovers(
         began = time.monotonic()
         _roll_out(bank, step, version)
         measured(f"rollout to {version}", f"{time.monotonic() - began:.0f} s")
+        _accept(bank, {"name": "refresh_js_app_bytecode_cache", "args": None})
     measured("longest pause of commits", f"{bank.writer.longest_pause():.1f} s")
 
     bank.kill(*bank.majority())
-    bank.let_members_recover()
+    bank.let_members_recover(within=240)
     bank.check_nothing_is_missing()
 
 
 @pytest.mark.extended(minutes=4)
-def test_ledger_of_ccf_6_is_recovered_by_the_newest_release(network: NewNetwork, newest: dict[str, Any]) -> None:
-    """The ledger has snapshots, which the new nodes ignore."""
+def test_backup_and_ledger_of_ccf_6_are_recovered_by_the_newest_release(
+    network: NewNetwork, newest: dict[str, Any], tmp_path: Path
+) -> None:
+    """Both have snapshots, which the new nodes ignore."""
     bank = network(spec={**spec_of(SIX), "snapshots": {"txCount": 10}}).open_with_writer()
-    bank.writer.wait_for_more(30)
-    bank.kubectl.apply(bank.manifest(**newest, ccfVersion=selected_ccf_version()))
-    bank.kill(*bank.trusted())
-    status = bank.let_members_recover(within=300)
-    assert _versions_of_nodes(status) == {selected_ccf_version()}
+    bank.write(20)
+    bank.kubectl.apply(BACKUP_PVC)
+    cli = prepare_cli_user(bank, tmp_path)
+    cli.ccf("backup", bank.name, "--to", "pvc://kept/bank")
+
+    bank.kubectl.apply(bank.manifest(**newest))
+    bank.wait_for("the rollout is refused", lambda status: BRIDGE in status.get("nextStep", ""))
+    cli.ccf("recovery", "start", bank.name, "--yes")
+    assert _versions_of_nodes(bank.let_members_recover(within=240)) == {selected_ccf_version()}
     bank.check_nothing_is_missing()
+    bank.delete()
+
+    restored = network(name="again", consortium=bank.consortium, client=bank.client)
+    bank.kubectl.apply(*bank.consortium.config_maps(restored.name))
+    (manifest := tmp_path / "again.json").write_text(json.dumps(restored.manifest()))
+    cli.ccf("restore", restored.name, "-f", str(manifest), "--from", "pvc://kept/bank")
+    restored.adopt()
+    restored.approve_if_required()
+    assert _versions_of_nodes(restored.let_members_recover(within=240)) == {selected_ccf_version()}
+    assert restored.missing() == []
 
 
-def _allow_code(bank: Network, image: str) -> None:
-    """Let nodes of a CCF 7 image join. On the Virtual platform, their host data is the digest of their program."""
-    run = ("run", "digest", f"--image={image}", "--restart=Never", "--rm", "--attach", "--quiet", "--command", "--")
-    digest = bank.kubectl.run(*run, "sha256sum", *SEVEN_COMMAND).split()[0]
-    allow = [add_virtual_host_data(digest)]
-    retry("the members allow the code", lambda: bank.consortium.pass_actions(bank.interface(), allow))
+def _host_data(bank: Network, image: str) -> str:
+    """Return the host data of a CCF 7 image. On the Virtual platform, that is the digest of the program."""
+    run = ("run", "digest", f"--image={image}", "--restart=Never", "--command", "--", "sha256sum", *SEVEN_COMMAND)
+    bank.kubectl.run(*run)
+    digest = eventually("the digest is printed", lambda: bank.kubectl.run("logs", "digest"), within=60).split()[0]
+    bank.kubectl.delete("pod", ["digest"])
+    return digest
+
+
+def _accept(bank: Network, action: Action) -> None:
+    retry(f"the members accept {action['name']}", lambda: bank.consortium.pass_actions(bank.interface(), [action]))
 
 
 def _roll_out(bank: Network, step: dict[str, Any], version: str) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 import os
 import subprocess
@@ -49,6 +50,16 @@ class _Process:
     def address(self, interface: str) -> str:
         return str(self._interfaces[interface]["bind_address"])
 
+    async def is_listening(self) -> bool:
+        """Return whether the Node-endorsed interface accepts connections, which it does soon after the start."""
+        host, _, port = self.address("operator").rpartition(":")
+        try:
+            _, writer = await asyncio.open_connection(host, port)
+        except ConnectionRefusedError:
+            return False
+        writer.close()
+        return True
+
     def kill(self) -> None:
         self.process.kill()
         self.process.wait()
@@ -88,7 +99,7 @@ class RealSandbox(Sandbox):
             except FileNotFoundError, BadCertificate:
                 assert is_running, (directory / "log").read_text()
                 return False
-            return True
+            return not is_running or await node.is_listening()
 
         await until(started)
         return self.nodes[name]

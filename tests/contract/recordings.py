@@ -26,6 +26,7 @@ _FORMS = (
     (_ID, "<id>"),
     (re.compile(r"\d+\.\d+\.\d+\.\d+:\d+"), "<address>"),
     (re.compile(r"\b\d+\.\d+\b"), "<txid>"),
+    (re.compile(r"\b\d{10}\b"), "<time>"),
 )
 _BASE64 = re.compile(r"[A-Za-z0-9+/]{40,}={0,2}")
 
@@ -127,6 +128,8 @@ def _answer(raw: Mapping[str, Any]) -> Answer:
 
 
 def _tls_failure(text: str) -> str:
+    if "All connection attempts failed" in text:
+        return "connection refused"
     ends = ("UNEXPECTED_EOF", "EndOfStream")
     return "end of file in the handshake" if any(words in text for words in ends) else text
 

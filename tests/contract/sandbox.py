@@ -76,8 +76,10 @@ class RunningNode:
     async def status(self, path: str) -> int:
         return (await self.ask(path)).status_code
 
-    async def state(self) -> str:
-        return str((await self.get("/node/state"))["state"])
+    async def state(self) -> str | None:
+        """Return the node's state, or None while a node of a newer release is not part of a service yet."""
+        answer = await self.ask("/node/state")
+        return None if answer.status_code == 503 else str(answer.raise_for_status().json()["state"])
 
     async def last_seqno(self) -> int:
         """Return the seqno of the last entry, which may be uncommitted."""
@@ -118,7 +120,7 @@ class Sandbox:
     async def start(self, name: str = "n0", **settings: Any) -> RunningNode:
         return await self.run(name, self.start_command(), **settings)
 
-    def start_command(self) -> dict[str, Any]:
+    def start_command(self, **service_settings: Any) -> dict[str, Any]:
         members = []
         for number, member in enumerate(self.members):
             files = {"certificate_file": str(self.root / f"member{number}_cert.pem")}
@@ -128,7 +130,7 @@ class Sandbox:
         start = {
             "constitution_files": CONSTITUTION,
             "members": members,
-            "service_configuration": {"recovery_threshold": self.threshold},
+            "service_configuration": {"recovery_threshold": self.threshold, **service_settings},
             "initial_service_certificate_validity_days": 30,
         }
         return {"type": "Start", "start": start}

@@ -46,6 +46,8 @@ _OVERLOAD_READS = (
 class Scenario:
     """`await run()` fills `answers`. The nodes have the same names and roles as in the recordings."""
 
+    SERVICE_SETTINGS: Mapping[str, Any] = {"maximum_node_certificate_validity_days": 365}
+
     def __init__(self, sandbox: Sandbox, recorded: Mapping[RecordedRequest, Answer]) -> None:
         """`sandbox` has the `members`. The scenario repeats the reads in `recorded` at their moments."""
         self.sandbox = sandbox
@@ -67,7 +69,11 @@ class Scenario:
     async def _run_services(self) -> None:
         # Like the operator, stop the retries of a Pending node from writing to the ledger.
         expires = self.sandbox.build.has(Behaviour.PENDING_NODES_EXPIRE)
-        primary = await self.sandbox.start("n0", **({"pending_node_timeout": "0s"} if expires else {}))
+        primary = await self.sandbox.run(
+            "n0",
+            self.sandbox.start_command(**self.SERVICE_SETTINGS),
+            **({"pending_node_timeout": "0s"} if expires else {}),
+        )
         await self.sandbox.serving(primary)
         await self._ask_all("service Opening, one node", start=primary)
 
@@ -283,7 +289,7 @@ class Scenario:
         return await node.status(path) == status
 
     async def _has_state(self, node: RunningNode, state: str) -> bool:
-        return (await node.ask("/node/state")).json().get("state") == state
+        return await node.state() == state
 
     async def _committed(self, node: RunningNode, txid: str) -> bool:
         return bool((await node.get(f"/node/tx?transaction_id={txid}"))["status"] == "Committed")
@@ -310,6 +316,8 @@ class Scenario:
 
 class ReleaseScenario(Scenario):
     """Adds a service whose answers the recordings of the pre-releases lack: replays, disabled features and overload."""
+
+    SERVICE_SETTINGS: Mapping[str, Any] = {}
 
     async def _run_services(self) -> None:
         await super()._run_services()

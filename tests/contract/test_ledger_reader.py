@@ -12,6 +12,7 @@ import pytest
 from ccf_operator.backup.restoring import restore
 from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.contract.backup_order import Location, RestoreOrder
+from contract.recordings import FILES, RELEASED, RELEASES
 from contract.sandbox import FIXTURES
 from simulator.merkle import SignMode
 from support.backups.copies import copy, order, store_in
@@ -41,6 +42,12 @@ def surveyed_files(ledger: Path) -> tuple[bool, str]:
 )
 def test_survey_agrees_with_the_ccf_reader_on_real_ledgers(name: str) -> None:
     ledger = FIXTURES / "ledgers" / name / "ledger"
+    assert surveyed_files(ledger) == verified(ledger)
+
+
+@pytest.mark.parametrize("version", RELEASED)
+def test_survey_agrees_with_the_ccf_reader_on_the_ledger_of_each_recorded_release(version: str) -> None:
+    ledger = RELEASES / version / FILES / "ledger"
     assert surveyed_files(ledger) == verified(ledger)
 
 

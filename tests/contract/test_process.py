@@ -48,7 +48,10 @@ async def test_check_accepts_a_valid_config_and_writes_no_pid_file(processes: Pr
     ],
     ids=lambda wrong: next(iter(wrong)),
 )
-async def test_config_that_violates_the_schema_aborts_the_node(processes: Processes, wrong: dict[str, Any]) -> None:
+async def test_config_that_violates_the_schema_aborts_the_node_before_7_0_24(
+    processes: Processes, wrong: dict[str, Any]
+) -> None:
+    processes.use_version("7.0.23")
     good = start_configuration(processes.sandbox, "127.0.0.1")
     config = processes.write({**good, **wrong})
     ended = await processes.run_until_exit("--config", str(config), "--check")
@@ -113,7 +116,7 @@ async def test_a_port_in_use_aborts_before_7_0_19(processes: Processes) -> None:
     config = processes.sandbox.configuration("n1", processes.sandbox.start_command(), running.host)
     ended = await processes.run_until_exit("--config", str(processes.write(config)))
     assert ended.code == ABORT
-    assert "bind" in ended.stderr
+    assert "listen failed" in ended.stdout
 
 
 @pytest.mark.parametrize("name", ["SIGTERM", "SIGHUP"])

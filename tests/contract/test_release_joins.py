@@ -86,7 +86,7 @@ async def recovered_service(sandbox: Sandbox) -> tuple[RunningNode, Path]:
 
 
 @pytest.mark.parametrize("is_shared", [True, False], ids=["the recovery started from it", "only the joiner has it"])
-async def test_recovery_accepts_a_snapshot_of_an_earlier_service_only_if_it_has_followed_that_service(
+async def test_joiner_of_a_recovery_can_start_from_a_snapshot_of_an_earlier_service(
     newest: Sandbox, is_shared: bool
 ) -> None:
     second, snapshot = await recovered_service(newest)
@@ -94,14 +94,19 @@ async def test_recovery_accepts_a_snapshot_of_an_earlier_service_only_if_it_has_
         copy_snapshots_to(newest, "third", snapshot)
     third, _ = await recovering(newest, "third", second)
     copy_snapshots_to(newest, "joiner", snapshot)
-
     joiner = await newest.join("joiner", third)
+    await newest.serving(joiner)
+    assert (await joiner.get("/node/state"))["startup_seqno"] == int(snapshot.name.split("_")[1])
 
-    if is_shared:
-        await newest.serving(joiner)
-    else:
-        ended = await joiner.node.wait()
-        assert (ended.code, "Failed to verify startup snapshot" in ended.reason) == (INTERNAL_ERROR, True)
+
+async def test_joiner_of_a_recovery_exits_with_a_snapshot_of_an_unrelated_service(newest: Sandbox) -> None:
+    stranger = await newest.start("stranger")
+    await newest.activate(stranger)
+    await newest.open(stranger)
+    copy_snapshots_to(newest, "joiner", (await another_snapshot(newest, stranger))[1])
+    recovered, _ = await recovering(newest, "recovered", await open_service(newest))
+    ended = await (await newest.join("joiner", recovered)).node.wait()
+    assert (ended.code, "Failed to verify startup snapshot" in ended.reason) == (INTERNAL_ERROR, True)
 
 
 async def test_joiner_with_an_earlier_services_snapshot_waits_until_the_primary_has_its_identity_history(

@@ -16,7 +16,7 @@ from typing import NoReturn
 
 from simulator import quote
 from simulator.config import Config, ConfigError, InvalidSetting, parse
-from simulator.exits import ABORT, ABORT_OF_PROCESS_1, BAD_START, NodeExit, abort, refusal
+from simulator.exits import ABORT, ABORT_OF_PROCESS_1, BAD_START, NodeExit, abort, refusal, unhandled
 from simulator.faults import Faults
 from simulator.node import SimulatedNode
 from simulator.units import seconds
@@ -55,12 +55,13 @@ def main(build: Build | None = None) -> None:
         if arguments.check:
             logging.info("Configuration file successfully verified")
             return
+        logging.info("Configuration file %s:\n%s", arguments.config, Path(arguments.config).read_text())
         logging.info("Environment: %s\n", json.dumps(dict(os.environ), indent=2, sort_keys=True))
         reason = asyncio.run(_run(config))
     except InvalidSetting as error:
-        reason = refusal(build, BAD_START, str(error), suffix=". Exiting.")
+        reason = refusal(build, BAD_START, str(error))
     except ConfigError as error:
-        reason = abort(str(error))
+        reason = unhandled(build, str(error))
     except NodeExit as error:
         reason = error
     _exit_process(reason)
@@ -86,7 +87,9 @@ def _arguments(build: Build) -> argparse.Namespace:
         _refuse_arguments(106, "--config is required")  # CLI11's RequiredError
     if unknown and not arguments.version:
         subject = "argument was" if len(unknown) == 1 else "arguments were"
-        _refuse_arguments(109, f"The following {subject} not expected: {' '.join(unknown)}")  # CLI11's ExtrasError
+        _refuse_arguments(
+            109, f"js_generic: The following {subject} not expected: {' '.join(unknown)}"
+        )  # CLI11's ExtrasError
     return arguments
 
 
@@ -100,11 +103,9 @@ def _read(path: Path, patience: float, build: Build) -> Config:
     deadline = time.monotonic() + patience
     while True:
         try:
-            text = path.read_text()
-            logging.info("Configuration file %s:\n%s", path, text)
-            return parse(text, build=build)
+            return parse(path.read_text(), build=build, name=str(path))
         except OSError as error:
-            problem = ConfigError(f"Could not find configuration file {path}: {error.strerror}")
+            problem = ConfigError(f"Error parsing configuration file {path}: {error.strerror}")
         except InvalidSetting:
             raise
         except ConfigError as error:
@@ -161,9 +162,6 @@ def _report_exit(reason: NodeExit) -> None:
 
 def _exit_process(reason: NodeExit) -> None:
     """Exit the process immediately without any cleanup, as CCF does."""
-    if reason.code == 0:
-        sys.stdout.flush()
-        os._exit(0)
     _report_exit(reason)
     if reason.code != ABORT:
         os._exit(reason.code)

@@ -172,18 +172,18 @@ class Config:
         return files.OWNER_ONLY_MODE if self.build.has(Behaviour.OWNER_ONLY_FILES) else files.DEFAULT_MODE
 
 
-def parse(text: str, base: Path = Path(), build: Build | None = None) -> Config:
+def parse(text: str, base: Path = Path(), build: Build | None = None, name: str = "config.json") -> Config:
     """Parse a configuration file as `build` would, resolving relative paths against `base`. Raises ConfigError."""
     build = build or Build()
     try:
         raw = json.loads(text)
     except json.JSONDecodeError as error:
-        raise ConfigError(f"Error parsing configuration file: {error}") from error
+        raise ConfigError(f"Error parsing configuration file {name}: {error}") from error
     try:
         check(raw, schema_of(build.version))
         config = _config(raw, base, build)
     except (SchemaError, ValueError) as error:
-        raise ConfigError(f"Error validating JSON schema: {error}") from error
+        raise ConfigError(f"Error validating JSON schema for configuration file {name}: {error}") from error
     _check_settings(config)
     return config
 

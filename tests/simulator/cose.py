@@ -23,6 +23,10 @@ class Malformed(ValueError):
     """The bytes are not a valid COSE_Sign1 governance message. The error text matches CCF's."""
 
 
+class NotCbor(Malformed):
+    """The bytes are not even CBOR."""
+
+
 @dataclass(frozen=True)
 class Message:
     protected: bytes
@@ -47,7 +51,7 @@ def decode(raw: bytes) -> Message:
     try:
         outer = cbor.decode(raw)
     except cbor.Malformed as error:
-        raise Malformed("Failed to parse COSE_Sign1 outer array") from error
+        raise NotCbor("Failed to parse COSE_Sign1 outer array") from error
     tag, content = outer if isinstance(outer, cbor.Tagged) else (None, outer)
     if not isinstance(content, list) or len(content) != 4:
         raise Malformed("Failed to parse COSE_Sign1 outer array")

@@ -38,14 +38,17 @@ def read_members(command: StartCommand) -> list[NewMember]:
 
 def service_configuration(command: StartCommand, members: list[NewMember]) -> dict[str, Any]:
     """Build the service's configuration row. Raises BadThreshold (exit code 105; CCF facts §6.6)."""
-    configuration = {"maximum_node_certificate_validity_days": 365, **command.service_configuration}
+    configuration = dict(command.service_configuration)
     roles = [one.recovery_role or "Participant" for one in members if one.encryption_public_key is not None]
     participants, owners = roles.count("Participant"), roles.count("Owner")
     threshold = configuration.setdefault("recovery_threshold", 0) or participants
     if not participants and owners and threshold != 1:
         raise BadThreshold(f"Recovery threshold {threshold} must be 1 with recovery owners only")
     if participants and threshold > participants:
-        raise BadThreshold(f"Recovery threshold is more than the number of recovery participants ({participants})")
+        raise BadThreshold(
+            f"Recovery threshold ({threshold}) cannot be greater than total number ({participants})of initial "
+            "consortium members with a public encryption key (specified via --member-info options)"
+        )
     configuration["recovery_threshold"] = threshold
     return configuration
 

@@ -45,16 +45,41 @@ class NodeExit(Exception):
 
 
 class Uncaught(NodeExit):
-    """The abort after an exception that nothing caught."""
+    """The exit after an exception that nothing was prepared for."""
 
 
 def abort(reason: str) -> Uncaught:
     return Uncaught(ABORT, reason, _uncaught("std::logic_error", reason))
 
 
-def refusal(build: Build, code: int, reason: str, *, suffix: str = "") -> NodeExit:
-    """Return the exit of a node that refuses to start. Only the log has the `suffix` after the reason."""
-    return NodeExit(code, reason, Line("fatal", reason + suffix), *_summary(build, reason))
+def unhandled(build: Build, reason: str) -> Uncaught:
+    """Return the exit after an exception on the main thread, for example from an invalid configuration file."""
+    summary = _summary(build, f"Unhandled exception in CCF node: {reason}")
+    return Uncaught(INTERNAL_ERROR, reason, *summary) if summary else abort(reason)
+
+
+def refusal(
+    build: Build,
+    code: int,
+    reason: str,
+) -> NodeExit:
+    """Return the exit of a node that refuses to start."""
+    return NodeExit(code, reason, Line("fatal", f"{reason}. Exiting."), *_summary(build, reason))
+
+
+def used_ledger_directory(build: Build, directory: object) -> NodeExit:
+    reason = f"On start, ledger directory should not exist or be empty ({directory})"
+    return NodeExit(BAD_START, reason, Line("fatal", reason), *_summary(build, reason), _CLEANED_UP)
+
+
+def peer_port_in_use(build: Build, address: object) -> NodeExit:
+    cause, reason = f"uv_listen failed on {address}: address already in use", "TCP Node Server listen failed"
+    return NodeExit(ABORT, reason, Line("fail", cause), Line("fatal", reason), *_summary(build, reason))
+
+
+def stopped() -> NodeExit:
+    """Return the exit after a termination signal."""
+    return NodeExit(0, "stopped", *_SHUTDOWN, _CLEANED_UP)
 
 
 def startup_failure(build: Build, reason: str) -> NodeExit:
@@ -64,7 +89,7 @@ def startup_failure(build: Build, reason: str) -> NodeExit:
 
 
 def host_failure(build: Build, reason: str) -> NodeExit:
-    """Return the exit after an exception in opening the ledger or the node-to-node port, which come before the node."""
+    """Return the exit after an exception in opening the ledger, which comes before the node."""
     if not build.has(Behaviour.ERRORS_ARE_CAUGHT):
         return abort(reason)
     summary = _summary(build, "Unhandled exception while running the node; see stdout logs for details")

@@ -129,5 +129,5 @@ def _require_feature(call: Call, feature: str) -> None:
     if feature in call.interface.raw.get("enabled_operator_features", ()):
         return
     if call.node.config.build.has(Behaviour.FEATURE_OFF_IS_EXPLAINED):
-        raise Refused(404, "ResourceNotFound", f"{feature} is not enabled on this interface.")
+        raise Refused(404, "ResourceNotFound", f"Unknown path: {call.request.path.removeprefix('/node')}.")
     raise Refused.without_reason(404)

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import BinaryIO
 
-from simulator.exits import abort
+from simulator.exits import abort, unhandled
 from simulator.versions import Behaviour, Build
 
 DEFAULT_MODE = 0o666
@@ -42,7 +42,7 @@ def handling_write_errors(path: Path, text: str, build: Build) -> Iterator[None]
         yield
     except OSError as error:
         if build.has(Behaviour.FAILED_WRITES_NAME_THE_ERROR_INFERRED):
-            raise abort(f"Failed to write to file {path}: {error.strerror}") from error
+            raise unhandled(build, f"Failed to write to file {path}: {error.strerror}") from error
         if error.errno != errno.ENOSPC or len(text) >= UNBUFFERED:
             raise abort(f"Failed to write to file: {path}") from error
 

@@ -45,7 +45,7 @@ def create(call: Call) -> Response:
     _record(tx, message)
     _check_replay(tx, message, proposal_id, by_content=by_content)
     return Response.from_json(
-        200, _format_proposal(proposal_id, _resolve(tx, call.hooks, proposal_id, proposal, info, source))
+        200, _format_proposal(call, proposal_id, _resolve(tx, call.hooks, proposal_id, proposal, info, source))
     )
 
 
@@ -66,7 +66,7 @@ def withdraw(call: Call) -> Response:
         write_json(tx, PROPOSALS_INFO, info, proposal_id.encode())
         _remove_other_resolved(tx, proposal_id)
         _record(tx, message)
-    return Response.from_json(200, _format_proposal(proposal_id, info))
+    return Response.from_json(200, _format_proposal(call, proposal_id, info))
 
 
 def submit_ballot(call: Call) -> Response:
@@ -89,24 +89,24 @@ def submit_ballot(call: Call) -> Response:
     source = _constitution(tx, "ballots")
     if member in info["ballots"]:
         if info["ballots"][member] == text:
-            return Response.from_json(200, _format_proposal(proposal_id, info))
+            return Response.from_json(200, _format_proposal(call, proposal_id, info))
         raise GovError(400, "VoteAlreadyExists", f"Different ballot already submitted by {member} for {proposal_id}.")
     info = {**info, "ballots": {**info["ballots"], member: text}}
     _record(tx, message)
     proposal = raw.decode("utf-8", "replace")
     return Response.from_json(
-        200, _format_proposal(proposal_id, _resolve(tx, call.hooks, proposal_id, proposal, info, source))
+        200, _format_proposal(call, proposal_id, _resolve(tx, call.hooks, proposal_id, proposal, info, source))
     )
 
 
 def get(call: Call) -> Response:
     proposal_id = call.identifier("proposalId", "proposal ID")
-    return Response.from_json(200, _format_proposal(proposal_id, _info(call.tx, proposal_id)))
+    return Response.from_json(200, _format_proposal(call, proposal_id, _info(call.tx, proposal_id)))
 
 
 def list_all(call: Call) -> Response:
     rows = json_items(call.tx, PROPOSALS_INFO)
-    return Response.from_json(200, {"value": [_format_proposal(proposal_id, info) for proposal_id, info in rows]})
+    return Response.from_json(200, {"value": [_format_proposal(call, proposal_id, info) for proposal_id, info in rows]})
 
 
 def actions(call: Call) -> Response:
@@ -262,13 +262,15 @@ def _constitution(tx: Tx, what: str) -> str:
     return source
 
 
-def _format_proposal(proposal_id: str, info: dict[str, Any]) -> dict[str, Any]:
+def _format_proposal(call: Call, proposal_id: str, info: dict[str, Any]) -> dict[str, Any]:
     shown = {
         "proposalId": proposal_id,
         "proposerId": info["proposer_id"],
         "proposalState": info["state"],
         "ballotCount": len(info["ballots"]),
     }
+    if call.hooks.has(Behaviour.BALLOT_SUBMITTERS):
+        shown["ballotSubmitters"] = sorted(info["ballots"])
     for field, name in (("final_votes", "finalVotes"), ("vote_failures", "voteFailures"), ("failure", "failure")):
         if field in info:
             shown[name] = info[field]

@@ -12,6 +12,7 @@ from simulator.gov_tables import MEMBER_CERTS, MEMBER_INFO, read_json
 from simulator.gov_types import Call, GovError, NodeHooks, Request, Response
 from simulator.kv import Tx
 from simulator.service import complete_recovery, transition_service_to_open
+from simulator.versions import Behaviour
 
 __all__ = ["complete_recovery", "handle", "is_write", "transition_service_to_open"]
 
@@ -118,7 +119,7 @@ def _handle(tx: Tx, request: Request, hooks: NodeHooks) -> Response:
         allowed = ", ".join(sorted(e.method for e, _ in matches))
         raise GovError(405, "UnsupportedHttpVerb", f"Allowed methods for '{path}' are: {allowed}.")
     chosen, found = endpoint
-    message = None if chosen.signed is None else _authenticate(tx, request, chosen.signed)
+    message = None if chosen.signed is None else _authenticate(tx, request, chosen.signed, hooks)
     _check_api_version(request.parameters)
     return chosen.answer(Call(tx, request, hooks, found.groupdict(), message))
 
@@ -133,7 +134,7 @@ def _check_api_version(parameters: Mapping[str, str]) -> None:
         raise GovError(400, "UnsupportedApiVersionValue", f"Unsupported api-version '{version}'. {supported}")
 
 
-def _authenticate(tx: Tx, request: Request, signed: _Signed) -> cose.Message:
+def _authenticate(tx: Tx, request: Request, signed: _Signed, hooks: NodeHooks) -> cose.Message:
     """Return the request's message after checking that a member signed it and that it has the expected type."""
     content_type = request.headers.get("content-type")
     if content_type is None:
@@ -143,7 +144,9 @@ def _authenticate(tx: Tx, request: Request, signed: _Signed) -> cose.Message:
     try:
         message = cose.decode(request.body)
     except cose.Malformed as error:
-        raise GovError(500, "InternalError", str(error)) from error
+        is_named = isinstance(error, cose.NotCbor) and hooks.has(Behaviour.CBOR_ERRORS_ARE_NAMED)
+        reason = "Parse COSE CBOR: Failed to parse CBOR bytes" if is_named else str(error)
+        raise GovError(500, "InternalError", reason) from error
     certificate = tx.get(MEMBER_CERTS, message.kid.encode())
     if certificate is None:
         raise _unauthorised("Signer is not a known member", signed)

@@ -46,7 +46,7 @@ class Response:
     @classmethod
     def error(cls, status: int, code: str, message: str, *, close: bool = False) -> Response:
         """Build an error response in the OData format (CCF facts §1)."""
-        body = json.dumps({"error": {"code": code, "message": message}}).encode()
+        body = json.dumps({"error": {"code": code, "message": message}}, separators=(",", ":")).encode()
         return cls(status, body, {"content-type": "application/json"}, close)
 
     def with_header(self, name: str, value: str) -> Response:

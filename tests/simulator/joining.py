@@ -10,11 +10,12 @@ from typing import Any, Protocol
 
 from simulator import identity, nodes_table, snapshots
 from simulator.config import Config
-from simulator.gov_tables import NODES, SERVICE_INFO, read_json, write_json
+from simulator.gov_tables import NODES, PREVIOUS_SERVICE_IDENTITY, SERVICE_INFO, read_json, write_json
 from simulator.identity_history import IdentityHistory, service_at
 from simulator.kv import Tx, TxID
 from simulator.ledger import LedgerDirectory
 from simulator.nodes_table import NodeInfo
+from simulator.service_lineage import services_before
 from simulator.versions import Behaviour, Build, LedgerSignMode
 
 
@@ -37,7 +38,6 @@ class Host(Protocol):
 
     config: Config
     identity_history: IdentityHistory
-    recovered_services: Sequence[str]
 
     @property
     def ledger(self) -> LedgerDirectory: ...
@@ -172,23 +172,24 @@ def _trusted(tx: Tx, host: Host, node_id: str, info: Mapping[str, Any], startup_
             "ledger_secrets": secrets,
             "public_only": public_only,
             "service_status": info["status"],
-            "snapshot_signers": _snapshot_signers(host, info, startup_seqno),
+            "snapshot_signers": _snapshot_signers(tx, host, info, startup_seqno),
         },
         "node_id": node_id,
         "node_status": "Trusted",
     }
 
 
-def _snapshot_signers(host: Host, info: Mapping[str, Any], startup_seqno: int) -> Sequence[str] | None:
+def _snapshot_signers(tx: Tx, host: Host, info: Mapping[str, Any], startup_seqno: int) -> Sequence[str] | None:
     """Return the certificates of the services that may have signed a joiner's snapshot, or None if they are unknown.
 
     CCF sends a chain of endorsements instead. Raises JoinRefused while the node still looks for earlier services.
     """
-    if not host.config.build.has(Behaviour.JOINERS_AUTHENTICATE_SNAPSHOTS):
+    if startup_seqno == 0 or not host.config.build.has(Behaviour.JOINERS_AUTHENTICATE_SNAPSHOTS):
         return None
     if host.state != "PartOfNetwork":
-        return host.recovered_services or None
-    if not 0 < startup_seqno < TxID.parse(info["current_service_create_txid"]).seqno:
+        previous = read_json(tx, PREVIOUS_SERVICE_IDENTITY)
+        return [previous, *services_before(host.ledger, previous, after=host.startup_seqno)]
+    if startup_seqno >= TxID.parse(info["current_service_create_txid"]).seqno:
         return [info["cert"]]
     if host.identity_history.given_up:
         return None

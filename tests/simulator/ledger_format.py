@@ -200,7 +200,11 @@ def split_entries(data: bytes) -> Iterator[bytes]:
     while position < len(data):
         end = position + entry_size(data[position : position + ENTRY_HEADER_SIZE])
         if end > len(data):
-            raise MalformedEntry(f"entry of {end - position} bytes is torn after {len(data) - position}")
+            raise MalformedEntry(
+                f"Cannot read transaction with serialised body size {end - position - ENTRY_HEADER_SIZE} bytes from "
+                f"buffer containing {len(data) - position - ENTRY_HEADER_SIZE} bytes after the fixed 8-byte ledger "
+                "entry header"
+            )
         yield data[position:end]
         position = end
 

@@ -32,6 +32,10 @@ class RecoveredPoint:
         return TxID(self.last_signed.view + STARTING_VIEW_CHANGE, self.last_signed.seqno + 1)
 
 
+class NoSignature(LedgerError):
+    """The ledger has no signature that a recovery could continue from."""
+
+
 class PublicReplay:
     """Replays the public ledger in batches, as a `Recover` node does.
 
@@ -72,11 +76,11 @@ class PublicReplay:
     def finish(self) -> RecoveredPoint:
         """Truncate the store and the ledger to the last signature. The ledger then writes *.recovery chunks.
 
-        Raises LedgerError if there is no signature, because a CCF node aborts in that case.
+        Raises NoSignature if there is no signature, because a CCF node aborts in that case.
         """
         signed = self._store.last_signed
         if not signed.seqno:
-            raise LedgerError("No signature found after recovery")
+            raise NoSignature("No signature found after recovery")
         self._store.rollback(signed.seqno)
         self._ledger.begin_recovery(signed.seqno)
         log.info("End of public ledger recovery - Truncating ledger to last signed TxID: %s", signed)
@@ -119,5 +123,5 @@ def _entries(batch: bytes) -> Iterator[bytes]:
         except StopIteration:
             return
         except MalformedEntry as error:
-            raise LedgerError(f"cannot tell the entries apart: {error}") from error
+            raise LedgerError(str(error)) from error
         yield entry

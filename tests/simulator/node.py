@@ -11,7 +11,7 @@ import logging
 import os
 import ssl
 import traceback
-from collections.abc import Callable, Coroutine, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Mapping
 from functools import partial
 from pathlib import Path
 from random import Random
@@ -19,7 +19,7 @@ from typing import Any
 
 from simulator import exits, files, frontend, http1, identity, raft, secrets_table, startup, tls
 from simulator.config import Address, BackupFetch, Config, Interface, JoinCommand, RecoverCommand, StartCommand
-from simulator.exits import BAD_START, PID_FILE_EXISTS, NodeExit, Uncaught, abort
+from simulator.exits import PID_FILE_EXISTS, NodeExit, Uncaught, abort
 from simulator.faults import Faults
 from simulator.frontend import Frontend
 from simulator.gov_tables import SERVICE_INFO, read_json
@@ -29,6 +29,7 @@ from simulator.identity_history import IdentityHistory
 from simulator.kv import Store, Tx, TxID
 from simulator.ledger import LedgerDirectory, LedgerError, is_empty
 from simulator.ledger_queue import QueuedLedger
+from simulator.ledger_replay import NoSignature
 from simulator.links import Links
 from simulator.node_call import interface_of
 from simulator.nodes_table import NodeInfo
@@ -75,8 +76,6 @@ class SimulatedNode:
         self.recovery_progress: tuple[int, int] | None = None
         self.started_from: Snapshot | None = None
         self.identity_history = IdentityHistory()
-        self.recovered_services: Sequence[str] = ()
-        """During a recovery, the certificates of the services since the snapshot that the recovery started from."""
         self.consensus: Participation | None = None
         self._listeners: dict[str, Listener] = {}
         self._tasks: set[asyncio.Task[None]] = set()
@@ -114,8 +113,7 @@ class SimulatedNode:
         self._end()
         if self._transport is not None:
             await self._transport.stop()
-        self.log("Host stopped successfully")
-        self._finish(NodeExit(0, "stopped"))
+        self._finish(exits.stopped())
 
     def kill(self) -> None:
         """Stop immediately, as on SIGKILL. The node writes, sends and answers nothing more."""
@@ -131,7 +129,8 @@ class SimulatedNode:
         if isinstance(error, NodeExit):
             reason = error
         elif isinstance(error, LedgerError) and by_task:
-            reason = exits.task_failure(build, "Committed ledger read", str(error), _READS_LEDGER)
+            task = "Ledger operations" if isinstance(error, NoSignature) else "Committed ledger read"
+            reason = exits.task_failure(build, task, str(error), _READS_LEDGER)
         elif isinstance(error, LedgerError):
             reason = abort(str(error))
         elif isinstance(error, OSError) and error.errno == errno.ENOSPC:
@@ -215,7 +214,7 @@ class SimulatedNode:
         try:
             address = await self._transport.start()
         except OSError as error:
-            raise exits.host_failure(config.build, f"Could not bind: {error}") from error
+            raise exits.peer_port_in_use(config.build, config.n2n_bind) from error
         self._write(config.n2n_address_file, json.dumps({"node_to_node_interface": str(address)}))
 
     def _open_ledger(self) -> LedgerDirectory:
@@ -259,17 +258,19 @@ class SimulatedNode:
             case RecoverCommand():
                 self.state = "ReadingPublicLedger"
                 work = startup.recover(self, command, startup.previous_identity_of(config, command))
+        self._start_listeners()
+        self.spawn(work)
+
+    def _start_listeners(self) -> None:
         for listener in self._listeners.values():
             listener.start()
-        self.spawn(work)
 
     def _require_empty_ledgers(self) -> None:
         config = self.config
         read_only = config.read_only_ledgers if config.build.has(Behaviour.START_REFUSES_READ_ONLY_LEDGERS) else ()
         for directory in (config.ledger_directory, *read_only):
             if not is_empty(directory):
-                reason = f"On start, ledger directory should not exist or be empty ({directory})"
-                raise exits.refusal(config.build, BAD_START, reason)
+                raise exits.used_ledger_directory(config.build, directory)
 
     async def _no_op(self) -> None:
         return
@@ -282,15 +283,15 @@ class SimulatedNode:
                     file.write(pid.encode())
             except FileExistsError as error:
                 reason = f"PID file {path} already exists"
-                raise exits.refusal(self.config.build, PID_FILE_EXISTS, reason, suffix=". Exiting.") from error
+                raise exits.refusal(self.config.build, PID_FILE_EXISTS, reason) from error
 
     def _listen(self) -> None:
-        try:
-            for name, interface in self.config.interfaces.items():
-                listener = self._listeners[name] = self._listener(interface)
+        for name, interface in self.config.interfaces.items():
+            listener = self._listeners[name] = self._listener(interface)
+            try:
                 listener.open()
-        except OSError as error:
-            raise abort(f"Could not bind: {error}") from error
+            except OSError as error:
+                raise abort(f"bind() failed for {interface.bind.host}") from error
         addresses = {name: str(one.address) for name, one in self._listeners.items()}
         self._write(self.config.rpc_addresses_file, json.dumps(addresses))
 
@@ -318,6 +319,7 @@ class SimulatedNode:
             encrypted=interface.authority != "Unsecured",
             max_sessions=interface.max_sessions_hard,
             soft_limit=interface.max_sessions_soft,
+            awaits_certificate=self.has(Behaviour.LISTENS_ONLY_WITH_CERTIFICATE),
         )
 
     async def _answer(self, answers: Frontend, request: Request) -> Response:
@@ -403,6 +405,7 @@ class SimulatedNode:
         self._service_context = tls.server_context(certificate.encode(), self.key.private_pem)
         self._sign_self(Validity.of(certificate))
         self.member_frontend_open = True
+        self._start_listeners()
 
     def service_committed(self, status: str, certificate: str) -> None:
         if status == "Open" and not self.user_frontend_open:
@@ -478,10 +481,13 @@ class SimulatedNode:
         return _unpack_response(reply)
 
     def metrics(self) -> Mapping[str, Any]:
+        errors = {"parsing": 0, "request_header_too_large": 0, "request_payload_too_large": 0}
+        if self.has(Behaviour.LONG_TARGETS_ARE_COUNTED):
+            errors["request_target_too_long"] = 0
         interfaces = {
             name: {
                 "active": one.active,
-                "errors": {"parsing": 0, "request_header_too_large": 0, "request_payload_too_large": 0},
+                "errors": errors,
                 "hard_cap": self.config.interfaces[name].max_sessions_hard,
                 "peak": one.peak,
                 "soft_cap": self.config.interfaces[name].max_sessions_soft,

@@ -110,7 +110,7 @@ class Log(Protocol):
     def commit(self, seqno: int) -> Collection[str]:
         """Commit the entries up to `seqno` permanently.
 
-        Return the IDs of the nodes that the newly committed entries marked as `retired_committed`.
+        Return the IDs of the nodes that the newly committed entries marked as `retired_committed`, or deleted.
         """
 
 
@@ -769,6 +769,8 @@ class Raft:
     def _forget(self, retired: Collection[str]) -> None:
         """Stop sending to these retired nodes. Every later leader knows that they are gone, so none needs them."""
         for node in retired:
+            if self._configurations and node in self._configurations[-1].nodes:
+                continue  # It has joined again since its row was deleted.
             if node != self.node_id:
                 self._peers.pop(node, None)
             elif self._phase is RetirementPhase.COMPLETED:

@@ -20,11 +20,13 @@ from simulator.secrets_table import EncryptionKey
 from simulator.service_identity import ServiceIdentity
 from simulator.shares import EncryptedSecretsHistory
 from simulator.snapshots import SNAPSHOT_EVIDENCE
-from simulator.versions import LedgerSignMode
+from simulator.versions import Behaviour, LedgerSignMode
 
 
 class Observer(Protocol):
     """Receives notifications from the replica. The node implements it."""
+
+    def has(self, behaviour: Behaviour) -> bool: ...
 
     def rekeyed(self, seqno: int, secrets: Mapping[int | None, bytes]) -> None:
         """An applied entry brought ledger secrets for this node."""
@@ -132,6 +134,8 @@ class Replica:
         while self._uncommitted and self._uncommitted[0][0] <= seqno:
             writes = self._uncommitted.popleft()[1]
             retired += _retired_committed(writes)
+            if self._observer.has(Behaviour.DELETED_NODES_ARE_FORGOTTEN):
+                retired += [key.decode() for key, row in writes.get(NODES, {}).items() if row is None]
             self._committed(writes)
         return retired
 

@@ -49,7 +49,7 @@ def start(node: SimulatedNode, command: StartCommand) -> None:
         configuration = create.service_configuration(command, members)
         constitution = create.read_constitution(command)
     except BadThreshold as error:
-        raise refusal(node.config.build, BAD_START, str(error), suffix=". Exiting.") from error
+        raise refusal(node.config.build, BAD_START, str(error)) from error
     except (ConfigError, ValueError) as error:
         raise abort(str(error)) from error
     service = _new_service(node, command.service_subject, command.service_validity_days)
@@ -112,7 +112,6 @@ async def join(node: SimulatedNode, command: JoinCommand, service_certificate: s
     joined = await joiner.join()
     if authenticates and joined.snapshot_signers is not None:
         _authenticate_snapshot(node, joined.snapshot_signers)
-        node.recovered_services = joined.snapshot_signers if joined.public_only else ()
     service = ServiceIdentity(KeyPair.from_pem(joined.service_key), joined.service_certificate)
     for version, secret in joined.ledger_secrets.items():
         node.replica.secrets.add(version, secret)
@@ -166,12 +165,8 @@ def _read_certificate(config: Config, what: str, path: Path, older_exit: NodeExi
 
 async def recover(node: SimulatedNode, command: RecoverCommand, previous: str) -> None:
     """Read the public ledger, then continue it as a new service. Raises NodeExit, LedgerError."""
-    node.recovered_services = (previous,)
     node.started_from = _newest_snapshot(node, partial(_is_endorsed, node, previous))
     if node.started_from is not None:
-        if not node.started_from.receipt.matches_service(previous):
-            earlier = services_before(node.replica.ledger, previous, after=node.startup_seqno)
-            node.recovered_services = (previous, *earlier)
         node.started_from.load_public(node.store, node.replica.secrets_history)
         if node.config.build.has(Behaviour.LEDGER_RESUMES_AT_SNAPSHOT):
             node.replica.ledger.resume_at(node.startup_seqno)

@@ -76,6 +76,7 @@ class Listener:
         encrypted: bool,
         max_sessions: int,
         soft_limit: int,
+        awaits_certificate: bool = False,
     ) -> None:
         self._bind = bind
         self._session = session
@@ -83,6 +84,7 @@ class Listener:
         self._encrypted = encrypted
         self._max_sessions = max_sessions
         self._soft_limit = soft_limit
+        self._awaits_certificate = awaits_certificate
         self._socket: socket.socket | None = None
         self._address: Address | None = None
         self._accepting: asyncio.Task[None] | None = None
@@ -97,18 +99,22 @@ class Listener:
         return self._address
 
     def open(self) -> None:
-        """Bind and listen. Raises OSError if the address is taken."""
+        """Bind the address. Raises OSError if the address is taken."""
         found = socket.getaddrinfo(self._bind.host, self._bind.port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
         family, kind, proto, _, where = found[0]
         self._socket = socket.socket(family, kind, proto)
         self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         self._socket.bind(where)
-        self._socket.listen(1024)
         self._address = Address(*self._socket.getsockname()[:2])
         self._socket.setblocking(False)
 
     def start(self) -> None:
-        """Start serving connections, including those that have queued since `open`."""
+        """Start serving connections, unless the listener awaits its certificate, has started or is closed."""
+        assert self._socket is not None
+        is_early = self._awaits_certificate and self._encrypted and self._context() is None
+        if is_early or self._accepting is not None or self._socket.fileno() < 0:
+            return
+        self._socket.listen(1024)
         self._accepting = asyncio.ensure_future(self._accept())
 
     def close(self) -> None:

@@ -153,6 +153,11 @@ class Behaviour(enum.Enum):
         "#8728; src/consensus/aft/cft.h",
         since="7.0.25",
     )
+    DELETED_NODES_ARE_FORGOTTEN = _row(
+        "a node whose row is deleted leaves the `acks`; before, only one that has retired",
+        "src/consensus/aft/cft.h",
+        since="7.0.21",
+    )
     STOP_NOTICE_HANDS_OVER = _row(
         "the first SIGTERM with `ignore_first_sigterm` makes a primary name its successor at once",
         "#7514; CCF facts §14.6",
@@ -220,6 +225,11 @@ class Behaviour(enum.Enum):
         "#8060; src/node/rpc/frontend.h",
         since="7.0.12",
     )
+    LISTENS_ONLY_WITH_CERTIFICATE = _row(
+        "an interface refuses connections until it has a certificate; before, it closes them in the handshake",
+        "src/tls/openssl_server.h",
+        since="7.0.17",
+    )
     MEMORY_ENDPOINT = _row("GET /node/memory", "changelog of 7.0.0-rc2", until="7.0.0-rc2", lts=LTS)
     COSE_RECEIPT_ENDPOINT = _row("GET /node/receipt/cose", "#7772", since="7.0.0-rc2")
     OPERATOR_FEATURES = _row(
@@ -256,6 +266,13 @@ class Behaviour(enum.Enum):
     )
     PLAIN_USER_DATA = _row("`userData` is a user's data; before, it is the row that holds it", "#8147", since="7.0.13")
     NO_DIGEST_UNTIL_UPDATE = _row("a member has no state digest before it asks for one", "#8407", since="7.0.17")
+    BALLOT_SUBMITTERS = _row("a proposal lists the members who have voted", "#7840", since="7.0.2")
+    CBOR_ERRORS_ARE_NAMED = _row(
+        "the answer to a message that is not CBOR has the words of another parser",
+        "src/endpoints/authentication/cose_auth.cpp",
+        since="7.0.0",
+    )
+    LONG_TARGETS_ARE_COUNTED = _row("/node/metrics counts requests whose URL is too long", "#8333", since="7.0.16")
     REPLAYS_IGNORE_THE_SIGNATURE = _row(
         "a proposal with the same header and actions as a recent one is a replay, even if it is signed again",
         "src/node/gov/proposal_replay.h",

@@ -28,7 +28,7 @@ from integration.world.images import command, program
 from integration.world.kubelet_events import KubeletEvents
 from integration.world.trouble import Trouble
 from simulator.config import ConfigError, parse
-from simulator.exits import NodeExit, abort
+from simulator.exits import NodeExit, unhandled
 from simulator.faults import Faults
 from simulator.node import SimulatedNode
 from simulator.quote import executable
@@ -228,7 +228,7 @@ class PodRun:
         try:
             config = parse(json.dumps(_localised(written, mounts, self.address)), build=program(container["image"]))
         except ConfigError as error:
-            raise abort(str(error)) from error
+            raise unhandled(program(container["image"]), str(error)) from error
         self.node = SimulatedNode(config, faults=self.faults, random=self.random)
         self.on_process(self)
         self._alive = True

@@ -40,7 +40,7 @@ from tooling.simulator.single_node import CONSTITUTION, FIXTURES, NOW, SingleNod
 
 MEMBERS = [generate_member(f"member{i}") for i in range(3)]
 OPERATOR = generate_operator_member("operator")
-RECORDINGS = json.loads((FIXTURES / "recordings.json").read_text())
+RECORDINGS = json.loads((FIXTURES / "releases/7.0.34/answers.json").read_text())
 
 
 @pytest.fixture
@@ -288,7 +288,7 @@ def test_unauthenticated_or_malformed_proposal_is_refused(node: SingleNode) -> N
     assert _reason(node.post(message, "application/json")) == "Content type is not set to application/cose"
     garbage = node.post(dataclasses.replace(message, body=b"garbage"))
     assert error(garbage) == (500, "InternalError")
-    assert body(garbage)["error"]["message"] == "Failed to parse COSE_Sign1 outer array"
+    assert body(garbage)["error"]["message"] == "Parse COSE CBOR: Failed to parse CBOR bytes"
 
 
 def test_member_cannot_vote_or_acknowledge_for_another_member(open_node: SingleNode) -> None:

@@ -9,6 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from ccf_operator.api.required_action import ActionKind
+from ccf_operator.api.service_status import Verdict
+from ccf_operator.api.spec import AccessMode, RecoveryMode
 from histories.search import SEARCH
 from histories.service.events import Event, apply_events, events
 from histories.service.load_events import LOAD
@@ -82,6 +84,43 @@ def test_ledger_of_ccf_6_is_recovered_by_the_newest_release():
     history.correct_image(NEWEST)
     assert_recovers_with(history, NEWEST)
     assert receipts_at_startup(history) == {None}
+
+
+def waiting_without_scrubs() -> UpgradeHistory:
+    """Return a network of CCF 6 whose rollout waits for a snapshot that the operator cannot find."""
+    history = UpgradeHistory(SIX, storage={"accessMode": AccessMode.READ_WRITE_ONCE_POD})
+    history.settle()
+    history.open()
+    history.settle()
+    history.correct_image(BRIDGE)
+    serves_for(history, minutes=1)
+    return history
+
+
+def test_status_warns_that_a_recovery_alone_keeps_the_previous_image():
+    history = waiting_without_scrubs()
+    assert "A recovery alone would keep the previous image" in history.status.next_step
+    history.start_recovery()
+    history.settle()
+    assert history.status.attempt.winner is not None
+    assert {record.image for record in history.status.live_nodes()} == {SIX}
+
+
+def test_network_without_scrubs_upgrades_if_the_image_is_set_after_its_nodes_have_stopped():
+    """These are the steps of "Upgrade without snapshots" in upgrade-ccf.md."""
+    history = waiting_without_scrubs()
+    history.correct_image(SIX)
+    recovery = history.spec.recovery.model_copy(update={"mode": RecoveryMode.DISABLED})
+    history.spec = history.spec.model_copy(update={"recovery": recovery})
+    history.settle()
+    for name in names(history):
+        history.delete_by_hand(name)
+    history.settle()
+    assert history.status.quorum.verdict is Verdict.LOST
+    history.correct_image(NEWEST)
+    history.settle()
+    history.start_recovery()
+    assert_recovers_with(history, NEWEST)
 
 
 def test_restored_volumes_of_ccf_6_are_recovered_by_the_newest_release():

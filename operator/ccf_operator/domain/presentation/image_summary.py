@@ -113,8 +113,9 @@ def _step(context: ReadOnlyContext, refused: Refused) -> Step:
     if step.action is Action.MAKE_SNAPSHOT and not is_scrubbed(context.spec.storage):
         return Step(
             "The operator finds snapshots only when it scrubs volumes, so set spec.storage.scrubInterval above zero. "
-            "It cannot scrub ReadWriteOncePod volumes. With those, use the previous image, or upgrade through a "
-            "recovery, which causes an outage."
+            "It cannot scrub ReadWriteOncePod volumes. With those, use the previous image. To upgrade with an outage, "
+            'follow "Upgrade without snapshots" in docs/operate/upgrade-ccf.md. A recovery alone would keep the '
+            "previous image."
         )
     if step.action is Action.MAKE_SNAPSHOT:
         return Step(

@@ -11,7 +11,7 @@ from ccf_operator.api.archive import CCFArchiveSpec, CCFArchiveStatus
 from ccf_operator.api.base import BRIEF, StatusModel
 from ccf_operator.api.references import LocalRef
 from ccf_operator.api.spec import CCFNetworkSpec, Constitution
-from ccf_operator.api.status import NetworkStatus
+from ccf_operator.api.status import NetworkStatus, RefusedAttestation
 from ccf_operator.api.stored_status import from_stored
 from ccf_operator.ccf.failure_log import refused_attestation
 from ccf_operator.domain.observation import ArchiveView
@@ -80,9 +80,9 @@ def status_of(raw: Raw) -> NetworkStatus:
         if is_deleting(raw):
             return NetworkStatus()
         raise Unreadable("status", error) from error
-    if (failures := status.join_failures) is not None and failures.refused is None:
-        # Previous operator releases stored only CCF's message.
-        failures.refused = refused_attestation(failures.said or "")
+    if (failures := status.join_failures) is not None and failures.refused in (None, RefusedAttestation.OTHER):
+        # Previous operator releases stored only CCF's message, or stored refused host data as Other.
+        failures.refused = refused_attestation(failures.said or "") or failures.refused
     return status
 
 

@@ -45,6 +45,22 @@ def test_attestation_refusal_is_derived_from_the_message_stored_by_an_earlier_op
     assert failures.refused is refused
 
 
+@pytest.mark.parametrize(
+    ("said", "refused"),
+    [
+        ("401 InvalidQuote: Quote host data is not authorised", RefusedAttestation.HOST_DATA),
+        ("the message was cut before the refusal", RefusedAttestation.OTHER),
+    ],
+)
+def test_refusal_that_an_earlier_operator_stored_as_other_is_classified_again(
+    said: str, refused: RefusedAttestation
+) -> None:
+    written = {"joinFailures": {"count": 3, "lastAt": "2026-01-01T00:00:00Z", "said": said, "refused": "Other"}}
+    failures = status_of(raw(status=written)).join_failures
+    assert failures is not None
+    assert failures.refused is refused
+
+
 def test_invalid_status_raises_an_error_instead_of_being_treated_as_empty() -> None:
     with pytest.raises(Unreadable, match=r"phase"):
         status_of(raw(status={"phase": "Levitating"}))

@@ -93,15 +93,17 @@ def test_network_is_upgraded_from_ccf_6_in_two_steps_and_then_recovers(
 def test_backup_and_ledger_of_ccf_6_are_recovered_by_the_newest_release(
     network: NewNetwork, newest: dict[str, Any], tmp_path: Path
 ) -> None:
-    """Both have snapshots, which the new nodes ignore."""
-    bank = network(spec={**spec_of(SIX), "snapshots": {"txCount": 10}}).open_with_writer()
+    """Follows "Upgrade without snapshots". The ledger and the backup have snapshots, which the new nodes ignore."""
+    bank = network(spec={**spec_of(SIX), "snapshots": {"txCount": 10}, "recovery": {"mode": "Disabled"}})
+    bank.open_with_writer()
     bank.write(20)
     bank.kubectl.apply(BACKUP_PVC)
     cli = prepare_cli_user(bank, tmp_path)
     cli.ccf("backup", bank.name, "--to", "pvc://kept/bank")
 
+    bank.kubectl.delete("pod", bank.trusted())
+    bank.wait_for("the quorum is lost", lambda status: status["quorum"]["verdict"] == "Lost")
     bank.kubectl.apply(bank.manifest(**newest))
-    bank.wait_for("the rollout is refused", lambda status: BRIDGE in status.get("nextStep", ""))
     cli.ccf("recovery", "start", bank.name, "--yes")
     assert _versions_of_nodes(bank.let_members_recover(within=240)) == {selected_ccf_version()}
     bank.check_nothing_is_missing()

@@ -520,7 +520,7 @@ spec:
                       message: Use a number with the unit h, m, s or ms, such as 30s, 10m or 500ms.
                   candidateDeadline:
                     description: How long a recovery candidate can run without progress. It applies both while the init container
-                      reads the ledger and after CCF starts. CCF 7.0.12 and later report no progress during the replay. While
+                      reads the ledger and after CCF starts. CCF 7.0.11 and later report no progress during the replay. While
                       such a candidate responds, it can take six times this deadline, plus one more deadline for every 100,000
                       transactions.
                     type: string
@@ -5659,8 +5659,11 @@ spec:
                   node:
                     type: string
                   said:
+                    description: Last log output of CCF, if the node exited with an error.
                     type: string
                   refused:
+                    description: Part of the node's attestation that the members have not allowed, if that caused the failure.
+                      Other means that the operator does not know the part, or that the attestation is invalid.
                     type: string
                     enum:
                     - HostData

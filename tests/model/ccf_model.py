@@ -314,7 +314,7 @@ class Ccf:
         self.next_joiners_get: list[int] = []
         """The maximum number of entries that each of the next joiners receives."""
         self.always_reports_state = False
-        """Whether nodes answer `/node/state` before they are in a service, as releases before 7.0.12 do."""
+        """Whether nodes answer `/node/state` before they are in a service, as releases before 7.0.11 do."""
         self.replays_slowly = False
         """Whether new candidates keep replaying until a test clears their `replaying`."""
         self.checks_startup_seqnos = False

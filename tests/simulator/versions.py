@@ -223,7 +223,7 @@ class Behaviour(enum.Enum):
     STORE_MUST_BE_READY = _row(
         "a joiner that is not trusted yet, and a node that replays the public ledger, answer 503 on most endpoints",
         "#8060; src/node/rpc/frontend.h",
-        since="7.0.12",
+        since="7.0.11",
     )
     LISTENS_ONLY_WITH_CERTIFICATE = _row(
         "an interface refuses connections until it has a certificate; before, it closes them in the handshake",

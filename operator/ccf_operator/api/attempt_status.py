@@ -175,7 +175,7 @@ class Candidate(StatusModel):
     started_at: Moment | None = Field(default=None, description="Time when the candidate's container started.")
     progress: int = Field(
         default=0,
-        description="Last signed sequence number that the candidate reported while it replayed the ledger. CCF 7.0.12 "
+        description="Last signed sequence number that the candidate reported while it replayed the ledger. CCF 7.0.11 "
         "and later do not report it.",
     )
     progress_at: Internal[Moment | None] = Field(

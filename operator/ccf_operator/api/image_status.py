@@ -25,7 +25,7 @@ class ImageRecord(StatusModel):
 
     image: str = Field(description="Image reference as it appears in the spec.")
     digest: str | None = Field(default=None, description="Digest of the image that was probed, if known.")
-    version: str | None = Field(default=None, description="CCF version in the image, such as 7.0.22.")
+    version: str | None = Field(default=None, description="CCF version in the image, such as 7.0.34.")
     at: Moment = Field(
         description="Time when the version was determined. If `version` is absent, the time when probing began."
     )

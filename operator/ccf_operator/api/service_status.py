@@ -43,7 +43,7 @@ class Participation(OpenEnum):
 class LedgerVersions(StatusModel):
     """The CCF versions that are known to have written to a ledger."""
 
-    oldest: str = Field(description="Oldest CCF version that has written to the ledger, such as 7.0.22.")
+    oldest: str = Field(description="Oldest CCF version that has written to the ledger, such as 7.0.34.")
     newest: str = Field(
         description="Newest CCF version that has written to the ledger. An older major version cannot recover the "
         "ledger."

@@ -299,7 +299,7 @@ class Recovery(ApiModel):
     candidate_deadline: Duration = Field(
         default=Duration("10m"),
         description="How long a recovery candidate can run without progress. It applies both while the init container "
-        "reads the ledger and after CCF starts. CCF 7.0.12 and later report no progress during the replay. While such "
+        "reads the ledger and after CCF starts. CCF 7.0.11 and later report no progress during the replay. While such "
         "a candidate responds, it can take six times this deadline, plus one more deadline for every 100,000 "
         "transactions.",
     )

@@ -207,7 +207,7 @@ class CCFStatus(StatusModel):
     """Information about the CCF release that a network runs. The operator does not base decisions on it."""
 
     version: str = Field(
-        description="Oldest CCF version that a live node reports, such as 7.0.22. If no node reports one, the version "
+        description="Oldest CCF version that a live node reports, such as 7.0.34. If no node reports one, the version "
         "of the image for new nodes. For the version of each node, see `nodes[].ccfVersion`."
     )
 

@@ -184,7 +184,7 @@ class NodeAnswers:
     silence: ConnectionFailure | None = None
     awaited: bool = False
     store_not_ready: bool = False
-    """Whether the node answered `/node/state` with 503 FrontendNotOpen. From CCF 7.0.12, a joiner does so until it is
+    """Whether the node answered `/node/state` with 503 FrontendNotOpen. From CCF 7.0.11, a joiner does so until it is
     trusted and has installed its snapshot, and a Recover node until it has replayed the public ledger."""
     has_no_consensus: bool = False
     """Whether the node answered `/node/consensus` with 404. A missing answer leaves this false."""
@@ -197,7 +197,7 @@ class NodeAnswers:
         `command` is the command that the node was started with, or None if that is unknown. Use this method instead of
         `state.state` for a node that may not be in a service yet.
 
-        From CCF 7.0.12, a starting node does not report its state (see `store_not_ready`), so the state is inferred
+        From CCF 7.0.11, a starting node does not report its state (see `store_not_ready`), so the state is inferred
         from `command`. This also requires `has_no_consensus`. A joiner that is already trusted has consensus while it
         installs its snapshot. Its store is not ready, but it is no longer Pending.
         """

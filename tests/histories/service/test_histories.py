@@ -44,7 +44,7 @@ _LAST_PVC_GOES = ("delete claim", ("reject", 0, 2), "torn pass", "take finalizer
 @given(sequence=events(*HARMLESS), nodes=st.sampled_from([1, 2, 3, 3, 3, 4]))
 def test_network_recovers_from_harmless_faults_without_data_loss(sequence: list[Event], nodes: int) -> None:
     history = opened(nodes)
-    history.ccf.always_reports_state = nodes % 2 == 0  # Some histories run on a release before 7.0.12.
+    history.ccf.always_reports_state = nodes % 2 == 0  # Some histories run on a release before 7.0.11.
     _check_that_it_recovers(history, sequence)
 
 

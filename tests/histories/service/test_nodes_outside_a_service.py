@@ -1,4 +1,4 @@
-"""Waiting joiners and replaying candidates, which refuse `/node/state` from CCF 7.0.12."""
+"""Waiting joiners and replaying candidates, which refuse `/node/state` from CCF 7.0.11."""
 
 from __future__ import annotations
 

@@ -278,7 +278,7 @@ def answers(
 
 
 def pending(name: str) -> NodeAnswers:
-    """Return the responses of a joiner that is not trusted yet, on CCF 7.0.12 and later."""
+    """Return the responses of a joiner that is not trusted yet, on CCF 7.0.11 and later."""
     return NodeAnswers(
         reached=True, node_id=node_id(name), store_not_ready=True, has_no_consensus=True, ready_app=False
     )

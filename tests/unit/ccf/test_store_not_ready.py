@@ -1,4 +1,4 @@
-"""From CCF 7.0.12, a node that is not in a service refuses `/node/state`. Its other answers still show its state."""
+"""From CCF 7.0.11, a node that is not in a service refuses `/node/state`. Its other answers still show its state."""
 
 from __future__ import annotations
 

@@ -53,7 +53,7 @@ class CCFVersion:
         """
         match = _VERSION.fullmatch(text.strip())
         if match is None:
-            raise ValueError(f"{text!r} is not a CCF version such as 7.0.22, 7.0.0-rc1 or ccf-7.0.0-dev7")
+            raise ValueError(f"{text!r} is not a CCF version such as 7.0.34, 7.0.0-rc1 or ccf-7.0.0-dev7")
         stage = match["stage"]
         return cls(
             major=int(match["major"]),

@@ -136,7 +136,7 @@ def describe_progress(candidate: Candidate, now: datetime) -> str:
     if candidate.stage is CandidateStage.READING:
         compared = candidate.compared
         if compared is None:
-            # From CCF 7.0.12, a replaying node reports no seqno.
+            # From CCF 7.0.11, a replaying node reports no seqno.
             return f"Reading {candidate.progress or since(candidate.started_at, now)}".rstrip()
         return f"Comparing {mebibytes(compared.done)} of {mebibytes(compared.total)} MiB"
     if candidate.stage is CandidateStage.STAGING and candidate.read is not None and candidate.read.total > 0:

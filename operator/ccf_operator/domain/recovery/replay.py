@@ -1,6 +1,6 @@
 """Sets the time limit for a candidate whose CCF release reports no progress while it replays the public ledger.
 
-From CCF 7.0.12, a replaying node refuses `/node/state`, and no other endpoint shows its progress. The node logs a line
+From CCF 7.0.11, a replaying node refuses `/node/state`, and no other endpoint shows its progress. The node logs a line
 for each entry, but only at some log levels, so the operator does not rely on the log.
 
 The operator therefore treats each refusal as a sign that the node is alive, and restarts the timer for

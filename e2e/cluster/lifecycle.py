@@ -112,8 +112,11 @@ def delete_machines(chosen: Sequence[Machine]) -> None:
     if PROXY_MACHINE in chosen:
         raise ClusterError(f"the service proxy needs the Node {PROXY_MACHINE.name}")
     machine.power_off(*chosen)
+    api = administrator()
+    # A cloud controller checks whether a VM still exists only after its Node has stopped being ready.
+    wait_until(lambda: not any(_is_ready(api, one) for one in chosen), "the loss of the hosts' readiness", 60)
     for one in chosen:
-        administrator().delete(f"/api/v1/nodes/{one.name}")
+        api.delete(f"/api/v1/nodes/{one.name}")
 
 
 def reshape(shape: Shape) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -24,6 +25,7 @@ pytestmark = [pytest.mark.alone, pytest.mark.ccf_release]
 ZONE_OF = {machine.name: machine.zone for machine in ALL_MACHINES}
 SCALED_ZONE = "zone-2"
 NEW_HOST_SECONDS = 480
+READ_ONLY = re.compile(r"kubectl (--namespace \S+ )?get ")
 
 
 @pytest.mark.extended(minutes=25)
@@ -105,7 +107,7 @@ def replace_hosts_of_a_majority(bank: Network) -> None:
     screen.run_commands_until(lambda status: status["recoveries"] == 2, within=2 * NEW_HOST_SECONDS)
     assert len(bank.trusted()) >= 2
     bank.wait_for_recovered(2, within=NEW_HOST_SECONDS)
-    changes = [command for command in screen.succeeded if not command.startswith("kubectl get pods ")]
+    changes = [command for command in screen.succeeded if not READ_ONLY.match(command)]
     assert [command for command in changes if "delete volumeattachment" not in command] == []
     assert bank.volumes() <= volumes
 

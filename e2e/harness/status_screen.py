@@ -50,11 +50,15 @@ class StatusScreen:
     def run_commands_until(self, check: Callable[[Object], object], *, within: float) -> None:
         """Run each command once, as soon as it is shown, until `check(status)` is true. Raises KubectlFailed."""
         deadline = time.monotonic() + within
-        while not check(status := self.network.status()):
+        while True:
+            # The screen is read first. After the outage, it also offers to delete spare PVCs, which is no repair.
+            commands = self.commands()
+            if check(status := self.network.status()):
+                return
             self.messages.add(status["message"])
             if time.monotonic() > deadline:
                 raise NeverHappened(f"the commands did not help: {status['message']} They were: {self.succeeded}")
-            for command in self.commands():
+            for command in commands:
                 if command not in self.succeeded:
                     self.run(command)
                     self.succeeded.append(command)

@@ -101,7 +101,7 @@ async def test_network_is_upgraded_from_6_0_to_7_0_and_then_recovered(governed: 
     for image, version in ((BRIDGE, "7.0.24"), (NEWEST_OF_7, "7.0.34")):
         await world.api.patch(world.path, {"spec": {"image": image}})
         await world.watch.until(
-            "it begins though nobody writes", lambda s, image=image: s.nodes(image=image), within=2 * PATIENCE
+            "it begins though no client writes", lambda s, image=image: s.nodes(image=image), within=2 * PATIENCE
         )
         await replace_all(world, image)
         nodes, versions = world.watch.nodes(serving=True), world.watch.status["service"]["versions"]

@@ -99,7 +99,7 @@ class Objection(StrEnum):
     LARGER_THAN_MESSAGES = "LargerThanMessages"
     """A transaction must fit in a message between CCF's threads. Otherwise, nodes do not start."""
     ZERO = "Zero"
-    """Nodes do not start if the duration is zero. The CRDs of earlier operator releases accepted that value."""
+    """Nodes do not start if the duration is zero. The CRDs up to 0.10.0 accepted that value."""
 
 
 @dataclass(frozen=True)

@@ -184,16 +184,19 @@ class TestJoining:
             await until(lambda joiner=joiner: is_pending(service, joiner))  # type: ignore[misc]
             assert joiner.node.startup_seqno == 0
 
-    async def test_ccf_7_0_node_joins_a_6_0_service_from_its_snapshot(self, sandbox: Sandbox) -> None:
+    @pytest.mark.parametrize(("version", "uses_the_snapshot"), [("7.0.24", True), (LATEST, False)])
+    async def test_joiner_ignores_the_snapshot_of_a_6_0_service_since_7_0_25(
+        self, sandbox: Sandbox, version: str, uses_the_snapshot: bool
+    ) -> None:
         service = await service_with_snapshots(sandbox, build=Build.of(LTS))
-        newest = Build.of(LATEST)
+        newest = Build.of(version)
         await sandbox.propose(service, add_virtual_host_data(quote.host_data(newest)))
         seqno, snapshot = await newest_snapshot(service)
         copy_snapshots_to(sandbox, "n1", snapshot)
         joiner = await sandbox.join("n1", service, build=newest)
         await sandbox.trust(service, joiner)
         await until(lambda: service.caught_up_with(joiner))
-        assert joiner.node.startup_seqno == seqno
+        assert joiner.node.startup_seqno == (seqno if uses_the_snapshot else 0)
 
     @pytest.mark.parametrize("version", [FIRST, LATEST])
     async def test_join_target_certificate_must_match_its_address_since_7_0_8(

@@ -536,6 +536,10 @@ class NetworkStatus(StatusModel):
         """Return the nodes whose termination is not proven."""
         return (record for record in self.nodes if record.ended is None)
 
+    def dns_suffixes(self) -> frozenset[str | None]:
+        """Return the DNS suffixes of the live nodes. They differ while `spec.dnsSuffix` changes."""
+        return frozenset(record.dns_suffix for record in self.live_nodes())
+
     def joined_nodes(self) -> list[NodeRecord]:
         """Return the live nodes that have caught up with a primary and are not being stopped."""
         return [record for record in self.live_nodes() if record.joined_at is not None and record.stop is None]

@@ -177,15 +177,18 @@ def nodes_domain(network: str, namespace: str, suffix: str) -> str:
     return f"{nodes_service(network)}.{namespace}.{suffix}"
 
 
+def _published_domain(network: str, namespace: str, cluster_domain: str, suffix: str | None) -> str:
+    return nodes_domain(network, namespace, suffix or f"svc.{cluster_domain}")
+
+
 def published_domains(network: str, namespace: str, cluster_domain: str, suffixes: Iterable[str | None]) -> set[str]:
     """Return the DNS domains of nodes that have these suffixes. None stands for cluster DNS."""
-    return {nodes_domain(network, namespace, suffix or f"svc.{cluster_domain}") for suffix in suffixes}
+    return {_published_domain(network, namespace, cluster_domain, suffix) for suffix in suffixes}
 
 
 def host(node: str, network: str, namespace: str, cluster_domain: str, suffix: str | None = None) -> str:
     """Return the DNS name of a node under `suffix`, or in cluster DNS if there is no suffix."""
-    [domain] = published_domains(network, namespace, cluster_domain, [suffix])
-    return f"{node}.{domain}"
+    return f"{node}.{_published_domain(network, namespace, cluster_domain, suffix)}"
 
 
 def authority(host: str, port: int) -> str:

@@ -72,7 +72,7 @@ class NodeOrder:
     peer_versions: frozenset[CCFVersion] = frozenset()
     """The CCF versions of the other live nodes."""
     peer_suffixes: frozenset[str | None] = frozenset()
-    """The DNS suffixes of the live nodes. They differ while `spec.dnsSuffix` changes."""
+    """The DNS suffixes of the live nodes."""
     fills_vacancy: bool = False
     """Whether the node joins a service that has fewer healthy nodes than the spec requests."""
 
@@ -126,23 +126,43 @@ def order(
     record = status.node(node)
     if record is None:
         raise NotRenderable(f"Node {node} is not in the status.")
-    lineage: tuple[int, ...] = ()
-    possibly_opened: tuple[int, ...] = ()
-    former: tuple[NodeRecord, ...] = ()
-    configuration = tuple(status.configuration.nodes) if status.configuration else ()
-    if record.command is Command.RECOVER:
-        attempt = status.attempt
-        candidate = next((c for c in attempt.candidates if c.node == node), None) if attempt else None
-        if attempt is None or candidate is None or not candidate.lineage:
-            raise NotRenderable(
-                f"Node {node} is not a candidate of the current attempt, or it has no ledger to recover."
-            )
-        lineage, possibly_opened = tuple(candidate.lineage), tuple(candidate.possibly_opened)
-        former = tuple(one for one in status.nodes if one.attempt != record.attempt and _may_still_write(one))
-        configuration = tuple(attempt.configuration)
-        recovery_count = attempt.base_recovery_count
-    else:
-        recovery_count = status.service.recovery_count
+    _check_command(record, inputs)
+    planned = _planned_spec(spec, inputs, record, status)
+    if record.image is not None and record.stage_image is not None:
+        platform = replace(platform, stage_image=record.stage_image)
+    version = version_or_none(record.image_version or planned.ccf_version)
+    if problem := version_problem(planned, version):
+        raise NotRenderable(problem)
+    common = NodeOrder(
+        platform=platform,
+        network=network,
+        spec=planned,
+        record=record,
+        lineage=(),
+        recovery_count=status.service.recovery_count,
+        configuration=tuple(status.configuration.nodes) if status.configuration else (),
+        inputs=inputs,
+        history_token=history_token,
+        ccf_version=version,
+        peer_versions=frozenset(
+            (version if one.image == record.image else None) or _reported_version(one)
+            for one in status.current_nodes()
+            if one is not record
+        ),
+        peer_suffixes=status.dns_suffixes(),
+    )
+    match record.command:
+        case Command.START:
+            return common
+        case Command.JOIN:
+            return _for_joiner(common, status, wanted_nodes=spec.nodes)
+        case Command.RECOVER:
+            return _for_candidate(common, status)
+
+
+def _check_command(record: NodeRecord, inputs: SpecReferences) -> None:
+    """Raise NotRenderable if something is missing that the node's command needs."""
+    node = record.name
     if record.command is not Command.START and not record.service_certificate:
         raise NotRenderable(
             f"Node {node} cannot {record.command.value.lower()} the service because the service certificate is missing."
@@ -152,42 +172,49 @@ def order(
     if record.command is Command.START and (inputs.problems or not inputs.members or not inputs.constitution):
         problems = " ".join(inputs.problems) or "The members or the constitution are missing."
         raise NotRenderable(f"Node {node} cannot start a service. {problems}")
+
+
+def _planned_spec(
+    spec: EffectiveSpec, inputs: SpecReferences, record: NodeRecord, status: NetworkStatus
+) -> EffectiveSpec:
+    """Return the spec with which the node was planned. Raises NotRenderable."""
+    node = record.name
     planned = spec_of_node(spec, inputs, record, status.current_revision)
     if planned is None:
         raise NotRenderable(f"Node {node} cannot be created, because the spec changed after the node was planned.")
     if planned.is_confidential and planned.host_data not in inputs.policy.texts:
         raise NotRenderable(f"The security policy of node {node} is not available. {inputs.policy.problem}".rstrip())
-    if record.image is not None and record.stage_image is not None:
-        platform = replace(platform, stage_image=record.stage_image)
-    version = version_or_none(record.image_version or planned.ccf_version)
-    if problem := version_problem(planned, version):
-        raise NotRenderable(problem)
-    sources = file_sources(status, record) if record.command is Command.JOIN else []
+    return planned
+
+
+def _for_joiner(common: NodeOrder, status: NetworkStatus, wanted_nodes: int) -> NodeOrder:
+    record = common.record
+    sources = file_sources(status, record)
     backfill_sources = reversed(sources) if record.backfill is not None else ()
     with_chunks = (one for one in backfill_sources if supports(_reported_version(one), Capability.LEDGER_CHUNKS))
     healthy = sum(peer.unhealthy is None and peer.absence is None for peer in status.joined_nodes())
-    return NodeOrder(
-        platform=platform,
-        network=network,
-        spec=planned,
-        record=record,
-        lineage=lineage,
-        recovery_count=recovery_count,
-        configuration=configuration,
-        inputs=inputs,
-        possibly_opened=possibly_opened,
-        former=former,
-        history_token=history_token,
+    return replace(
+        common,
         snapshot_sources=tuple(map(_file_server_address, sources)) if may_fetch_snapshot(status, record) else (),
         chunk_sources=tuple(map(_file_server_address, with_chunks)),
-        ccf_version=version,
-        peer_versions=frozenset(
-            (version if one.image == record.image else None) or _reported_version(one)
-            for one in status.current_nodes()
-            if one is not record
-        ),
-        peer_suffixes=frozenset(one.dns_suffix for one in status.live_nodes()),
-        fills_vacancy=record.command is Command.JOIN and healthy < spec.nodes,
+        fills_vacancy=healthy < wanted_nodes,
+    )
+
+
+def _for_candidate(common: NodeOrder, status: NetworkStatus) -> NodeOrder:
+    record, attempt = common.record, status.attempt
+    candidate = next((one for one in attempt.candidates if one.node == record.name), None) if attempt else None
+    if attempt is None or candidate is None or not candidate.lineage:
+        raise NotRenderable(
+            f"Node {record.name} is not a candidate of the current attempt, or it has no ledger to recover."
+        )
+    return replace(
+        common,
+        lineage=tuple(candidate.lineage),
+        possibly_opened=tuple(candidate.possibly_opened),
+        former=tuple(one for one in status.nodes if one.attempt != record.attempt and _may_still_write(one)),
+        configuration=tuple(attempt.configuration),
+        recovery_count=attempt.base_recovery_count,
     )
 
 

@@ -245,7 +245,7 @@ class Checklist:
             if status.service.certificate is not None and not spec.confidential.allow_virtual:
                 findings.append(await self._processors(network))
         cluster_domain = operator.cluster_domain if operator is not None else DEFAULT_CLUSTER_DOMAIN
-        suffixes = frozenset({spec.dns_suffix, *(record.dns_suffix for record in status.live_nodes())})
+        suffixes = status.dns_suffixes() | {spec.dns_suffix}
         domains = names.published_domains(name, namespace, cluster_domain, suffixes)
         (dry_runs, rendered, admitted), objects, updates, consortium, access, protection = await asyncio.gather(
             self._dry_runs(network, spec, destinations, operator, policy, archive, cluster_domain, suffixes),

@@ -74,6 +74,7 @@ class Agent:
 
     def set_policy(self, policy: Mapping[str, Any]) -> None:
         """Write the policy file, which the agent reads when it starts."""
+        self.policy = dict(policy)
         (self.directory / "policy.json").write_text(json.dumps(policy, indent=1))
 
     @property

@@ -20,7 +20,9 @@ WRITE_FILES = 'cd /work; echo "$CERTIFICATE" > service.pem; echo "$CONFIG" | sed
 def test_service_that_a_foreign_node_joined_is_replaced_and_leaks_nothing(setting, other_setting):
     bank = open_recommended(setting)
     bank.write()
-    with running_agents(bank, **documented_settings(bank) | {"oldServiceDownFor": "45s"}):
+    documented = documented_settings(bank)
+    # The agents must not vote before the pod has joined, because only a NetworkPolicy stops a node that joins later.
+    with running_agents(bank, **documented | {"oldServiceDownFor": "10m"}) as agents:
         bank.kill(*bank.trusted())
         attempt = bank.wait_for_phase("AwaitingMembers")["attempt"]
         other_setting.kubectl.apply(joining_pod(bank, attempt["winner"]))
@@ -29,7 +31,11 @@ def test_service_that_a_foreign_node_joined_is_replaced_and_leaks_nothing(settin
             lambda: other_setting.kubectl.get("pod", "foreign")["status"].get("podIP"),
             within=60,
         )
+        bank.wait_for("the operator has discarded the service", lambda it: it.get("history"), within=180)
 
+        for agent in agents:
+            agent.set_policy(agent.policy | documented)
+            agent.restart()
         status = bank.wait_for("the agents open a later service", lambda it: it["recoveries"] == 1, within=300)
 
     [discarded] = [past for past in status["history"] if past["number"] == attempt["number"]]

@@ -310,8 +310,14 @@ async def test_time_interval_triggers_a_snapshot(sandbox: Sandbox) -> None:
     await until(another)
 
 
-async def test_newer_versions_skip_more_kinds_of_damaged_snapshot(sandbox: Sandbox) -> None:
+@pytest.mark.parametrize(
+    ("version", "skipped"), [(LTS, set()), (DEV5, set()), (FIRST, {"unproven"}), (LATEST, {"unproven", "broken"})]
+)
+async def test_newer_versions_skip_more_kinds_of_damaged_snapshot(
+    sandbox: Sandbox, version: str, skipped: set[str]
+) -> None:
     """A node that skips the newest snapshot uses the previous one."""
+    sandbox.build = Build.of(version)
     service = await service_with_snapshots(sandbox)
     directories = {damage: sandbox.root / damage for damage in ("unproven", "broken")}
     newest = snapshots_of(service)[-1][1]
@@ -321,14 +327,13 @@ async def test_newer_versions_skip_more_kinds_of_damaged_snapshot(sandbox: Sandb
         shutil.copytree(service.directory / "snapshots", directory)
         (directory / newest.name).write_bytes(content)
 
-    def skips(version: str, damage: str) -> bool:
+    def skips(damage: str) -> bool:
         try:
-            return snapshots.newest([directories[damage]], Build.of(version)) is not None
+            return snapshots.newest([directories[damage]], sandbox.build) is not None
         except NodeExit:
             return False
 
-    observed = {version: {one for one in directories if skips(version, one)} for version in (LTS, DEV5, FIRST, LATEST)}
-    assert observed == {LTS: set(), DEV5: set(), FIRST: {"unproven"}, LATEST: {"unproven", "broken"}}
+    assert set(filter(skips, directories)) == skipped
 
 
 class TestGovernance:
@@ -393,9 +398,11 @@ class TestRecovery:
         rows = (await recovered.get("/node/network/nodes"))["nodes"]
         assert sorted(row["status"] for row in rows) == statuses
 
+    @pytest.mark.parametrize("version", [LTS, DEV5, FIRST, LATEST])
     async def test_only_latest_version_recovers_from_an_earlier_services_snapshot_inferred_for_6_0(
-        self, sandbox: Sandbox
+        self, sandbox: Sandbox, version: str
     ) -> None:
+        sandbox.build = Build.of(version)
         first = await service_with_snapshots(sandbox)
         seqno, snapshot = snapshots_of(first)[-1]
         certificate = await first.service_certificate()
@@ -408,22 +415,20 @@ class TestRecovery:
         certificate = await second.service_certificate()
         await second.node.stop()
 
-        started = {}
-        for version in (LTS, DEV5, FIRST, LATEST):
-            copy_snapshots_to(sandbox, version, snapshot)
-            third = await sandbox.recover(version, certificate, ledger=second.ledger, build=Build.of(version))
-            if version in (LTS, DEV5):
-                started[version] = (await third.node.wait()).code
-            else:
-                await sandbox.serving(third)
-                assert (await third.get("/node/network"))["recovery_count"] == 2
-                started[version] = third.node.startup_seqno
-                third.node.kill()
-        assert started == {LTS: 1, DEV5: 1, FIRST: 0, LATEST: seqno}
+        copy_snapshots_to(sandbox, "third", snapshot)
+        third = await sandbox.recover("third", certificate, ledger=second.ledger)
+        if version in (LTS, DEV5):
+            assert (await third.node.wait()).code == 1
+        else:
+            await sandbox.serving(third)
+            assert (await third.get("/node/network"))["recovery_count"] == 2
+            assert third.node.startup_seqno == (seqno if version == LATEST else 0)
 
+    @pytest.mark.parametrize("version", [LTS, DEV5, LATEST])
     async def test_snapshot_beyond_the_end_of_the_ledger_sets_the_next_chunk_name_except_in_dev5(
-        self, sandbox: Sandbox
+        self, sandbox: Sandbox, version: str
     ) -> None:
+        sandbox.build = Build.of(version)
         service = await service_with_snapshots(sandbox)
         seqno, snapshot = snapshots_of(service)[-1]
         certificate = await service.service_certificate()
@@ -433,15 +438,11 @@ class TestRecovery:
         [first] = service.ledger.glob("ledger_1-*.committed")
         shutil.copy(first, short)
         end = int(first.name.removesuffix(".committed").partition("-")[2])
-        begins = {}
-        for version in (LTS, DEV5, LATEST):
-            copy_snapshots_to(sandbox, version, snapshot)
-            recovered = await sandbox.recover(version, certificate, ledger=short, build=Build.of(version))
-            await sandbox.serving(recovered)
-            names = {path.name.partition("-")[0].split(".")[0] for path in recovered.ledger.iterdir()}
-            [begins[version]] = {int(name.split("_")[1]) for name in names} - {1}
-            recovered.node.kill()
-        assert begins == {LTS: seqno + 1, DEV5: end + 1, LATEST: seqno + 1}
+        copy_snapshots_to(sandbox, "recovered", snapshot)
+        recovered = await sandbox.recover("recovered", certificate, ledger=short)
+        await sandbox.serving(recovered)
+        names = {path.name.partition("-")[0].split(".")[0] for path in recovered.ledger.iterdir()}
+        assert {int(name.split("_")[1]) for name in names} == {1, end + 1 if version == DEV5 else seqno + 1}
 
 
 class TestSignMode:

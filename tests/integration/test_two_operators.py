@@ -9,6 +9,7 @@ from contextlib import suppress
 import pytest
 
 from ccf_operator.contract.stage_report import ExitCode
+from ccf_operator.controller import components
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.model import labels
 from integration.world.api import Raw
@@ -23,8 +24,12 @@ REFUSED_AS_CLAIMED = {ExitCode.CLAIMED, ExitCode.OUTDATED}
 
 
 @pytest.mark.quick
-async def test_operator_applies_no_effects_after_losing_a_status_conflict(world: World) -> None:
+async def test_operator_applies_no_effects_after_losing_a_status_conflict(
+    world: World, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Both operators try to write each status at the same moment, throughout a recovery."""
+    # A slow write that continued in the background would look like an effect of the next reconcile.
+    monkeypatch.setattr(components, "PATIENCE", None)
     together = Rendezvous()
     first = await world.operator(before=functools.partial(together.meet, 0))
     second = await world.operator(before=functools.partial(together.meet, 1))

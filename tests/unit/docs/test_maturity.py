@@ -47,8 +47,9 @@ def test_every_feature_is_stable_beta_or_experimental() -> None:
     assert {feature.maturity for feature in features()} == {"Stable", "Beta", "Experimental"}
 
 
-def test_stable_feature_has_run_with_real_ccf() -> None:
-    assert [feature.name for feature in features() if feature.maturity == "Stable" and feature.ccf != "Real"] == []
+def test_stable_feature_has_run_with_a_release_of_ccf() -> None:
+    stable = [feature for feature in features() if feature.maturity == "Stable"]
+    assert [feature.name for feature in stable if not re.fullmatch(r"\d+\.\d+\.\d+", feature.ccf)] == []
 
 
 def test_page_of_an_experimental_feature_says_so_and_links_to_the_table() -> None:

@@ -5,10 +5,15 @@ from __future__ import annotations
 from ccf_operator.domain.protection.policy_check import PolicyState
 from histories.mutations.mutation import Mutation, UnitTest
 from histories.mutations.replacements import return_false, return_none
+from model.history import History
 
 
 def _joiners(name, **parameters):
     return UnitTest("histories.service.test_foreign_joiners", name, parameters)
+
+
+def _late_joiners(name, **parameters):
+    return UnitTest("histories.service.test_late_joiners", name, parameters)
 
 
 def _first_opening(name):
@@ -21,6 +26,13 @@ def _ids_by_published_name(context):
 
 
 MUTATIONS = (
+    Mutation(
+        11,
+        "a majority waits for a joiner that needs no vote",
+        "domain.recovery.awaited_joiners.is_trusted_beside_majority",
+        return_false,
+        _late_joiners("test_members_are_asked_while_a_trusted_joiner_is_behind", kind=History),
+    ),
     Mutation(
         46,
         "the trusted nodes are not checked",

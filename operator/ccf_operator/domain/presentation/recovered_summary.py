@@ -51,6 +51,7 @@ from ccf_operator.domain.recovery.recovered_network import (
     joiners,
     losers,
     may_have_been_accepted,
+    named_nodes,
     snapshot_that_joiners_lack,
 )
 from ccf_operator.domain.sentences import join_sentences
@@ -181,7 +182,8 @@ def _describe_missing_nodes(context: ReadOnlyContext, awaited: AwaitedStep) -> I
         yield f"{joined} of {context.spec.nodes} nodes have joined."
         yield _describe_failed_joiners(context)
     yield describe_unreachable_nodes(context)
-    late = [r.name for r in nodes if r.command is Command.JOIN and r.joined_at is None]
+    untrusted = (r for r in nodes if r.node_id not in named_nodes(context.attempt))
+    late = [r.name for r in untrusted if r.command is Command.JOIN and r.joined_at is None]
     if late and awaited is not AwaitedStep.ACCEPT_SERVICE:
         yield f"{listed('Node', late)} did not join in time. The members trust late nodes after the service opens."
     if unusable := [one for one in expiring_certificates(context) if one.is_unusable(context.now)]:

@@ -14,7 +14,7 @@ from ccf_operator.domain.quorum.quorum_loss import (
 )
 from ccf_operator.domain.recovery.fencing import is_machine_down
 from ccf_operator.domain.recovery.lone_winner import is_winner_alone, joiners_without_place, lacks_only_a_place
-from ccf_operator.domain.recovery.recovered_network import JOINER_WAIT_LIMIT, recovering_nodes
+from ccf_operator.domain.recovery.recovered_network import JOINER_WAIT_LIMIT, named_nodes, recovering_nodes
 from ccf_operator.domain.recovery.waiting import GRACE, is_host_lost, is_host_occupied
 
 ATTACH_WAIT_LIMIT = timedelta(minutes=5)
@@ -56,7 +56,20 @@ def awaited_joiners(context: ReadOnlyContext) -> list[NodeRecord]:
     if len(quick) >= majority(context.spec.nodes):
         awaited = quick
     behind = (record for record in awaited if record.command is Command.JOIN and record.joined_at is None)
-    return [record for record in behind if context.now <= awaited_until(context, record)]
+    return [
+        record
+        for record in behind
+        if not is_trusted_beside_majority(context, record) and context.now <= awaited_until(context, record)
+    ]
+
+
+def is_trusted_beside_majority(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether the service trusts a joiner whose key is known, and a majority has caught up without it.
+
+    The wait saves the members a vote on a late joiner, and this one needs none. It is often two seconds behind, because
+    it has dropped the primary's first handshake (CCF facts §7.1).
+    """
+    return record.node_id in named_nodes(context.attempt) and _majority_since(context) is not None
 
 
 def _living(context: ReadOnlyContext) -> list[NodeRecord]:
@@ -90,13 +103,15 @@ def awaited_until(context: ReadOnlyContext, record: NodeRecord) -> datetime:
 
     A majority that has caught up waits only briefly for a joiner that lacks a host or a disk, as after a zone failure.
     """
+    majority_since = _majority_since(context)
     is_blocked = record.state is PodState.UNSCHEDULED or _lacks_disk(context.attempt, record)
     lacks_host = is_host_lost(context) or is_host_occupied(context.status)
-    if is_blocked and lacks_host and (since := _majority_since(context)) is not None:
-        return max(since, record.planned_at, context.attempt.timeline.losers_gone_at or context.now) + GRACE
-    if _is_trusted_but_silent(context.attempt, record) and (since := _majority_since(context)) is not None:
-        return since + GRACE
+    if is_blocked and lacks_host and majority_since is not None:
+        return max(majority_since, record.planned_at, context.attempt.timeline.losers_gone_at or context.now) + GRACE
     pod = context.pod(record)
+    if pod is not None and pod.ccf.running and majority_since is not None:
+        # A join takes seconds. If the service already trusts this node under an unknown key, rule 46 holds the offer.
+        return max(majority_since, record.started_at or record.planned_at) + JOINER_WAIT_LIMIT
     if pod is not None and (pod.ccf.running or pod.stage.running):
         # A joiner may have spent the whole deadline without a host. That must not leave the winner alone.
         since = record.state_since if is_winner_alone(context) else None
@@ -105,11 +120,6 @@ def awaited_until(context: ReadOnlyContext, record: NodeRecord) -> datetime:
         return record.planned_at + JOINER_WAIT_LIMIT
     limit = ATTACH_WAIT_LIMIT if record.state is PodState.ATTACHING else JOINER_WAIT_LIMIT
     return (record.state_since or record.planned_at) + limit
-
-
-def _is_trusted_but_silent(attempt: Attempt, record: NodeRecord) -> bool:
-    """The wait saves the members a vote on a late joiner. One that the service trusts needs no vote."""
-    return record.silence is not None and attempt.network is not None and record.node_id in attempt.network.nodes
 
 
 def _lacks_disk(attempt: Attempt, record: NodeRecord) -> bool:

@@ -38,7 +38,7 @@ from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.txid import TxID
 
 JOINER_WAIT_LIMIT = timedelta(seconds=60)
-"""How long the attempt waits for a joiner with no running container before it asks the members to vote."""
+"""How long the vote waits for a joiner with no running container, and a majority for one that does not arrive."""
 
 
 DEAD_END_CONFIRMATION_TIME = timedelta(seconds=10)

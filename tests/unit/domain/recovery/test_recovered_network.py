@@ -249,11 +249,44 @@ def test_a_joiner_counts_when_it_has_caught_up() -> None:
     assert attempt_of(ctx).phase is AttemptPhase.AWAITING_MEMBERS
 
 
-def test_stuck_joiner_delays_the_members_only_until_its_deadline() -> None:
-    nodes = [winner(), joiner("j1", joined_at=at(1)), joiner("j2")]
+@pytest.mark.parametrize(
+    ("caught_up", "started", "asked_after"),
+    [
+        pytest.param(30, 5, 90, id="the majority came later"),
+        pytest.param(1, 200, 260, id="its container started later"),
+        pytest.param(1, 590, 650, id="its container started just before candidateDeadline"),
+    ],
+)
+def test_joiner_that_never_arrives_delays_a_majority_for_one_minute(caught_up, started, asked_after) -> None:
+    nodes = [winner(joined_at=at(0)), joiner("j1", joined_at=at(caught_up)), joiner("j2", started_at=at(started))]
     responses = recovering_answers("r-a", "j1")
+    assert attempt_of(reconcile(*nodes, answers=responses, after=asked_after - 1)).phase is AttemptPhase.JOINING
+    late = reconcile(*nodes, answers=responses, after=asked_after + 1)
+    assert attempt_of(late).phase is AttemptPhase.AWAITING_MEMBERS
+
+
+def test_joiner_that_never_arrives_delays_a_minority_until_its_deadline() -> None:
+    nodes = [winner(joined_at=at(0)), joiner("j1", started_at=at(5)), joiner("j2", started_at=at(5))]
+    responses = recovering_answers("r-a")
     assert attempt_of(reconcile(*nodes, answers=responses, after=599)).phase is AttemptPhase.JOINING
     assert attempt_of(reconcile(*nodes, answers=responses, after=601)).phase is AttemptPhase.AWAITING_MEMBERS
+
+
+@pytest.mark.parametrize(
+    ("committed", "pending", "first_joined_at", "awaited"),
+    [
+        pytest.param("r-a j1 j2", [], at(1), [], id="trusted"),
+        pytest.param("r-a j1", ["r-a j1 j2"], at(1), [], id="trusted, but not committed yet"),
+        pytest.param("r-a j1", [], at(1), ["j2"], id="not trusted"),
+        pytest.param("r-a j1 j2", [], None, ["j1", "j2"], id="no majority has caught up"),
+    ],
+)
+def test_majority_does_not_wait_for_a_trusted_joiner(committed, pending, first_joined_at, awaited) -> None:
+    pending_ids = [[node_id(name) for name in names.split()] for names in pending]
+    network = configuration(*committed.split()).model_copy(update={"service": NEW, "pending": pending_ids})
+    nodes = [winner(joined_at=at(0)), joiner("j1", joined_at=first_joined_at), joiner("j2")]
+    ctx = context(status(*nodes, attempt=running_attempt(network=network)), after=1)
+    assert [one.name for one in awaited_joiners(ctx)] == awaited
 
 
 def test_joiner_that_is_not_running_delays_the_members_for_one_minute() -> None:

@@ -26,7 +26,7 @@ MEANINGS = {
     Exit.BUG: "The plugin failed with an internal error.",
     Exit.USAGE: "The command line, or a file that it names, is invalid.",
     Exit.UNSAFE: "A safety check failed, for example because of a fork or an unexpected node. Nothing was signed.",
-    Exit.NOT_FOUND: "The network, node, volume, proposal or file does not exist.",
+    Exit.NOT_FOUND: "The network, node, volume, proposal or file does not exist, or the proposal is no longer open.",
     Exit.CLUSTER: "The Kubernetes API server is unreachable or refused the request.",
     Exit.UNREACHABLE: "No CCF node responded.",
     Exit.REFUSED: "CCF or the operator refused the request, or the operator has not processed the decision yet.",

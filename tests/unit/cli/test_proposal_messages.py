@@ -152,7 +152,7 @@ def test_a_failed_check_prevents_signing() -> None:
 def test_closed_proposals_refuse_votes_and_only_the_proposer_can_withdraw() -> None:
     with pytest.raises(Failure) as refused:
         proposal_messages.vote(session(), proposed(OPEN_EXPECTED, state="Accepted"), "b" * 64, messages.YES, "")
-    assert code(refused) is Exit.NOT_NOW
+    assert code(refused) is Exit.NOT_FOUND
     with pytest.raises(Failure) as refused:
         proposal_messages.withdraw(session(), proposed(OPEN_EXPECTED), "b" * 64)
     assert code(refused) is Exit.REFUSED

@@ -22,6 +22,8 @@ from ccf_operator.ccf.unknown_values import first_unknown
 from ccf_operator.ccf.unusable_answer import RequestFailed, UnusableAnswer
 from ccf_operator.ccf.versions import GOVERNANCE_API
 
+_PROPOSAL_NOT_FOUND = "ProposalNotFound"
+
 
 class Records(Protocol):
     """A source of governance data, such as the `/gov` API of a node."""
@@ -138,8 +140,7 @@ async def _read_incrementally(records: Records) -> AsyncIterator[GovernanceState
     members = [member.member_id for member in state.members]
     rows = await read_proposals(records)
     for row in rows:
-        if row.state == VotingState.OPEN:
-            found = await read_proposal(records, row, members)
+        if row.state == VotingState.OPEN and (found := await _read_unless_deleted(records, row, members)) is not None:
             state = replace(state, proposals=(*state.proposals, found))
             yield state
     info = await records.get("/gov/service/info")
@@ -151,6 +152,16 @@ async def _read_incrementally(records: Records) -> AsyncIterator[GovernanceState
         *first_unknown("/gov/service/info", "status", ServiceState, [status]),
     )
     yield replace(state, service_status=status, recovery_threshold=threshold, unusable=unknown)
+
+
+async def _read_unless_deleted(records: Records, row: ProposalRow, members: Iterable[str]) -> ProposalState | None:
+    """Return a listed proposal, or None if it has closed and CCF has deleted it since."""
+    try:
+        return await read_proposal(records, row, members)
+    except RequestFailed as error:
+        if error.answer is not None and error.answer.code == _PROPOSAL_NOT_FOUND:
+            return None
+        raise
 
 
 @dataclass

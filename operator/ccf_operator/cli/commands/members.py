@@ -162,7 +162,8 @@ async def vote(
 ) -> None:
     """Vote on a proposal.
 
-    You cannot change your vote afterwards.
+    You cannot change your vote afterwards. If the proposal has already closed, the exit code is 4, whether or not CCF
+    has deleted the proposal.
     """
     target = target.with_nodes(trust_nodes)
     policy = PolicyCheck.load(attesting)

@@ -23,6 +23,7 @@ from ccf_operator.ccf.governance.actions import (
     transition_service_to_open,
 )
 from ccf_operator.ccf.governance.equivalence import are_equivalent
+from ccf_operator.ccf.governance.gov_api import GovernanceError, Refusal
 from ccf_operator.ccf.governance.messages import Action, MessageType, Request
 from ccf_operator.ccf.governance.parsing import parse_actions, parse_members, parse_proposals
 from ccf_operator.ccf.governance.state import MemberState, ProposalRow
@@ -68,25 +69,32 @@ class Proposed:
 async def proposals(session: Session) -> list[Proposed]:
     """Return all proposals that the service still stores."""
     listed = await session.read("/gov/members/proposals", parse_proposals)
-    return list(await asyncio.gather(*(_proposed(session, one) for one in listed)))
+    found = await asyncio.gather(*(_proposed(session, one) for one in listed))
+    return [one for one in found if one is not None]
 
 
 async def proposal(session: Session, proposal_id: str) -> Proposed:
     """Return the proposal whose ID starts with this prefix. Raises Failure unless exactly one matches."""
-    found = [one for one in await proposals(session) if one.proposal_id.startswith(proposal_id)]
-    if len(found) == 1:
-        return found[0]
-    raise Failure(
-        Exit.NOT_FOUND,
-        f"{'No' if not found else 'More than one'} proposal has an ID that starts with {proposal_id}.",
-        f"To list the proposals, run:\n  {session.access.command('proposals')}",
-    )
+    listed = await session.read("/gov/members/proposals", parse_proposals)
+    matching = [one for one in listed if one.proposal_id.startswith(proposal_id)]
+    fix = f"To list the proposals, run:\n  {session.access.command('proposals')}"
+    if len(matching) > 1:
+        raise Failure(Exit.USAGE, f"More than one proposal has an ID that starts with {proposal_id}.", fix)
+    if matching and (found := await _proposed(session, matching[0])) is not None:
+        return found
+    why = f"No proposal has an ID that starts with {proposal_id}. It may have closed, and CCF deletes closed proposals."
+    raise Failure(Exit.NOT_FOUND, why, fix)
 
 
-async def _proposed(session: Session, one: ProposalRow) -> Proposed:
-    path = f"/gov/members/proposals/{one.proposal_id}/actions"
+async def _proposed(session: Session, one: ProposalRow) -> Proposed | None:
+    """Return a listed proposal with its actions, or None if CCF has deleted it since."""
     with session.explaining_errors():
-        answer = await session.client.read(path)
+        try:
+            answer = await session.client.read(f"/gov/members/proposals/{one.proposal_id}/actions")
+        except GovernanceError as error:
+            if error.refusal is Refusal.PROPOSAL_NOT_FOUND:
+                return None
+            raise
     try:
         actions = parse_actions(answer.body)
     except Unreadable as error:
@@ -237,7 +245,7 @@ def vote(session: Session, one: Proposed, member: str, source: str, words: str) 
     """
     if one.state != VotingState.OPEN:
         raise Failure(
-            Exit.NOT_NOW,
+            Exit.NOT_FOUND,
             f"Proposal {one.proposal_id[:8]}… is {one.state}, so it accepts no more ballots.",
             f"To list the open proposals, run:\n  {session.access.command('proposals')}",
         )

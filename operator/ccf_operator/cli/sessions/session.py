@@ -200,7 +200,8 @@ def _advice(refusal: Refusal | None, access: Access) -> str:
         f"{command('proposals', '--all')}",
         Refusal.PROPOSAL_NOT_OPEN: "The proposal is no longer open. To see its state, run:\n  "
         f"{command('proposals', '--all')}",
-        Refusal.PROPOSAL_NOT_FOUND: f"To list the proposals, run:\n  {command('proposals')}",
+        Refusal.PROPOSAL_NOT_FOUND: "The proposal has closed, or never existed. To list the proposals, run:\n  "
+        f"{command('proposals')}",
         Refusal.VOTE_EXISTS: "You have already voted on this proposal. You cannot change your ballot.",
         Refusal.INVALID_AUTHENTICATION: "Check that the certificate belongs to a member and that this computer's "
         "clock is correct.",
@@ -237,4 +238,7 @@ def _failure(error: GovernanceError, access: Access) -> Failure:
             "To see the current state, run:\n  "
             f"{access.command('proposals')}\n  {access.status_command}",
         )
-    return Failure(Exit.REFUSED, f"CCF refused the request: {error}", _advice(error.refusal, access))
+    # CCF deletes a closed proposal when the next one closes, so timing alone decides which of these a late ballot gets.
+    is_closed = error.refusal in (Refusal.PROPOSAL_NOT_OPEN, Refusal.PROPOSAL_NOT_FOUND)
+    code = Exit.NOT_FOUND if is_closed else Exit.REFUSED
+    return Failure(code, f"CCF refused the request: {error}", _advice(error.refusal, access))

@@ -24,6 +24,7 @@ from model.steps.scenarios import (
     names,
     reconcile_until,
 )
+from model.steps.volumes import run_for
 
 
 def running(*, enforces=True, **spec):
@@ -212,3 +213,25 @@ def test_running_service_is_not_stopped_for_a_recovery_that_would_be_held(enforc
     history.start_recovery()
     history.reconcile()
     assert (history.status.decisions[-1].state is DecisionState.REFUSED) is not enforces
+
+
+@pytest.mark.parametrize("is_corrected", [True, False])
+def test_advice_in_a_stuck_quorum_does_not_wait_for_a_test_of_the_port(is_corrected):
+    history = running(enforces=False)
+    assert "tests the port again automatically" in join_protected(history).message
+    hung, crashed, _ = history.processes()
+    hung.process.frozen = True
+    history.kill(crashed.name)
+    run_for(history, 90, 10)
+    history.enforces_policies = is_corrected
+    run_for(history, 30, 10)
+    assert "no write succeeds" in history.status.next_step
+    assert join_protected(history).status == "False"
+    assert "Resolve that before" not in history.status.next_step
+    for advice in (history.status.next_step, join_protected(history).message):
+        assert "cannot test the port without a quorum" in advice
+
+    history.start_recovery()
+    run_for(history, 200, 5, lambda: is_awaiting_members(history) or history.status.phase is Phase.BLOCKED)
+    assert is_awaiting_members(history) is is_corrected
+    assert (history.status.reason == Reason.POLICY_NOT_ENFORCED) is not is_corrected

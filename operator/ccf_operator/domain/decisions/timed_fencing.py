@@ -85,6 +85,11 @@ def fencing_obstacle(context: ReadOnlyContext) -> str | None:
 
 def recovery_obstacle(context: ReadOnlyContext) -> str | None:
     """Return what would block a recovery, its archive claim or its opening, even if an administrator started it."""
+    return obstacle_to_resolve_first(context) or open_port_obstacle(context)
+
+
+def obstacle_to_resolve_first(context: ReadOnlyContext) -> str | None:
+    """Return such an obstacle, except an open join port. Without a quorum, only a recovery tests that port again."""
     return (
         start_recovery.obstacle(context)
         or _pod_obstacle(context)
@@ -220,4 +225,4 @@ def _opening_obstacle(context: ReadOnlyContext) -> str | None:
             return f"The condition {condition.type} is {condition.status}."
     if requires_snp(context.spec) and nodes_not_on_snp(nodes_to_check(context.status), context.now):
         return "The recovered service could not open, because its nodes would not run on SEV-SNP."
-    return open_port_obstacle(context)
+    return None

@@ -13,6 +13,7 @@ from ccf_operator.domain.presentation.reasons import Runbook
 from ccf_operator.domain.protection.policy_check import (
     is_in_ambient_mesh,
     is_policy_checked,
+    is_probe_suspended,
     nodes_with_open_port,
     policy_refusal,
 )
@@ -29,6 +30,10 @@ class JoinReason(StrEnum):
     NOT_REQUIRED = "NotRequired"
 
 
+NO_TEST_WITHOUT_QUORUM = (
+    "The operator cannot test the port without a quorum, so do not wait for the JoinProtected condition to change. "
+    "A recovery tests the port of its new nodes."
+)
 _AFTER_EXPOSURE = (
     "A foreign node can read the private data. Tell the members, and have them remove that node. Make sure that the "
     f"cluster closes port {JOIN_PORT}, and then replace the service's key with a planned recovery. See "
@@ -80,10 +85,13 @@ def _cause_and_repair(context: ReadOnlyContext) -> tuple[str, str]:
             "test that policy, so you must also run the following command.",
         )
     nodes = listed("node", context.status.open_join_ports or ())
+    next_test = (
+        NO_TEST_WITHOUT_QUORUM if is_probe_suspended(context) else "The operator tests the port again automatically."
+    )
     return (
         f"The cluster does not enforce the network's NetworkPolicy. The operator has connected to port {JOIN_PORT} of "
         f"{nodes}, which the policy forbids.",
         f"Enable NetworkPolicies in your cluster's network plugin, and remove any other policy that opens port "
         f"{JOIN_PORT}. Some providers restart every Kubernetes node for that, so first read "
-        f"{Runbook.PROTECTION_MISSING.path}. The operator tests the port again automatically.",
+        f"{Runbook.PROTECTION_MISSING.path}. {next_test}",
     )

@@ -9,15 +9,17 @@ from ccf_operator.domain.decisions.timed_fencing import (
     end_of_wait,
     fencing_obstacle,
     joiner_obstacle,
-    recovery_obstacle,
+    obstacle_to_resolve_first,
 )
 from ccf_operator.domain.nodes.durability import is_sync_stuck
 from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.nodes.unresponsive import unresponsive_nodes
 from ccf_operator.domain.presentation.failed_nodes_advice import diagnose
+from ccf_operator.domain.presentation.join_port_summary import NO_TEST_WITHOUT_QUORUM
 from ccf_operator.domain.presentation.message import Message, Step, clock_time, for_decision
 from ccf_operator.domain.presentation.network_advice import check_node_network
 from ccf_operator.domain.presentation.silent_nodes_advice import advise_on_suspected_loss, silent_nodes, start_recovery
+from ccf_operator.domain.protection.policy_check import open_port_obstacle
 from ccf_operator.domain.quorum.absence import cause_of_silence
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.quorum.stuck_quorum import is_quorum_stuck, leaderless_nodes
@@ -42,8 +44,14 @@ def advise_on_stuck_quorum(context: ReadOnlyContext, observed: ServiceView) -> M
 
 def _describe_plan(context: ReadOnlyContext) -> list[Step]:
     finding = "The responding nodes show that the service has no quorum, so no write succeeds."
-    if (blocker := recovery_obstacle(context)) is not None:
+    if (blocker := obstacle_to_resolve_first(context)) is not None:
         return [Step(finding), Step(f"A recovery may not finish. {blocker} Resolve that before you start one.")]
+    if open_port_obstacle(context) is not None and joiner_obstacle(context) is None:
+        held = (
+            "The operator does not start a recovery automatically, because the join port was open in the last test. "
+            "A recovered service stays closed until you close that port or accept the risk."
+        )
+        return [Step(f"{finding} {held}"), Step(NO_TEST_WITHOUT_QUORUM)]
     if (obstacle := joiner_obstacle(context) or fencing_obstacle(context)) is not None:
         return [Step(f"{finding} The operator does not start a recovery automatically. {obstacle}")]
     end = end_of_wait(context)

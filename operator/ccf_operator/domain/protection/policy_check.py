@@ -54,6 +54,11 @@ def nodes_to_probe(context: ReadOnlyContext) -> list[NodeRecord]:
     return [it for it in _nodes_that_matter(context) if it.stop is None and it.joined_at is not None and it.join_port]
 
 
+def is_probe_suspended(context: ReadOnlyContext) -> bool:
+    """Return whether the last result cannot change until the quorum returns, or a recovery has new nodes to test."""
+    return context.status.quorum.unseen_since is not None and not nodes_to_probe(context)
+
+
 def _nodes_that_matter(context: ReadOnlyContext) -> list[NodeRecord]:
     status = context.status
     if _is_recovery_offered(status):

@@ -170,8 +170,10 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
     ConditionMeaning(
         ConditionType.DURABLE,
         "Every committed transaction is on a majority of the disks, so a power failure loses nothing. This requires "
-        "the [durability](../concepts/durability.md) Synchronous. For `SlowDisk`, `Unsupported` and `SyncFailing`, see "
-        "the [runbook](../runbooks/ledger-not-synced.md). It does not affect `Ready`, kstatus or Argo CD health.",
+        "the [durability](../concepts/durability.md) Synchronous. For `SlowDisk`, `Unsupported`, `SyncFailing` and "
+        "`SingleNode`, see the [runbook](../runbooks/ledger-not-synced.md). `SingleTestNode` is the single node of a "
+        "drill or a development network, which needs no action. "
+        "It does not affect `Ready`, kstatus or Argo CD health.",
         _code_list(*DurabilityReason),
     ),
     ConditionMeaning(

@@ -189,6 +189,13 @@ groups:
         annotations:
           summary: Synchronous writes of network {{ $labels.namespace }}/{{ $labels.network }} are slow enough to cause elections.
           runbook_url: docs/runbooks/ledger-not-synced.md
+      - alert: CCFSingleNode
+        expr: last_over_time(min without (pod, instance) (ccf_network_durability{reason="SingleNode", network!~"ccf-drill-[0-9a-f]{8}"})[150s:10s]) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Network {{ $labels.namespace }}/{{ $labels.network }} has a single node, so it can lose committed transactions.
+          runbook_url: docs/runbooks/ledger-not-synced.md
       - alert: CCFDrillLeftBehind
         # Unlike `for: 1d`, the offset does not start again when the operator restarts.
         expr: >-

@@ -55,7 +55,7 @@ def claims_deleted(history):
 @pytest.mark.parametrize(
     ("change", "answer", "cause"),
     [
-        (unchanged, Answer.YES, "needs no administrator"),
+        (unchanged, Answer.YES, "The members or their agents must still reopen the service"),
         (manual, Answer.NO, "Set spec.recovery.mode"),
         (disabled, Answer.NO, "Set spec.recovery.mode"),
         (claims_deleted, Answer.NO, "ClaimsTerminating"),
@@ -126,6 +126,7 @@ def test_a_standing_approval_covers_no_power_cut_if_synchronous_writes_are_unver
     durable = history.status.condition("Durable")
     durable.status, durable.reason = "False", reason
     assert ("but a power cut does" not in outlook(history).message) == is_covered
+    assert "must still reopen the service" in outlook(history).message
 
 
 def test_the_prompt_of_an_approval_says_that_the_operator_would_refuse_it():

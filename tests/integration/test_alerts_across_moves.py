@@ -86,6 +86,7 @@ CAUSES = {
     "CCFLedgerDamaged": condition("LedgersIntact", "false", 0),
     "CCFLedgerNotSynced": state("ccf_network_durability", MINUTE, reason="SyncFailing"),
     "CCFDiskSlow": state("ccf_network_durability", 15 * MINUTE, reason="SlowDisk"),
+    "CCFSingleNode": state("ccf_network_durability", 15 * MINUTE, reason="SingleNode"),
     "CCFDrillLeftBehind": Cause(
         {"ccf_network_nodes_wanted{}": (None, 3)}, 24 * 60 * MINUTE, can_end=False, network=DRILL
     ),

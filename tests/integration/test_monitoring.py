@@ -72,6 +72,7 @@ CAUSES = {
     "CCFLedgerDamaged": (f'ccf_network_condition{{{BANK},condition="LedgersIntact",status="false"}}', "0x9 1x89 0x30"),
     "CCFLedgerNotSynced": (f'ccf_network_durability{{{BANK},reason="SyncFailing"}}', "0x9 1x89 0x30"),
     "CCFDiskSlow": (f'ccf_network_durability{{{BANK},reason="SlowDisk"}}', "0x9 1x89 0x30"),
+    "CCFSingleNode": (f'ccf_network_durability{{{BANK},reason="SingleNode"}}', "0x9 1x89 0x30"),
     "CCFReconcileErrors": ('ccf_operator_reconcile_total{result="error"}', "0x9 1+1x89 90x30"),
 }
 """A series and its value in each minute, for alerts that no recovery triggers. Faults last from minute 10 to 100."""

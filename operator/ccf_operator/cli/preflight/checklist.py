@@ -259,6 +259,7 @@ class Checklist:
         findings += [*await self._services(network, spec, status, operator), *updates]
         notes = self.cluster.take_notes()
         machines = await self.cluster.items("nodes", "")
+        is_for_tests = is_disposable(raw["metadata"])
         findings += [
             *judge_warnings(notes),
             *judge_speed(notes),
@@ -270,7 +271,7 @@ class Checklist:
             *storage.judge_class(spec.storage, classes),
             *storage.judge_selinux(spec, classes),
             storage.judge_access_mode(spec.storage, destinations),
-            storage.judge_durability(spec, status, admitted.get("pod.joiner")),
+            storage.judge_durability(spec, status, admitted.get("pod.joiner"), is_disposable=is_for_tests),
             *consortium,
             *access,
             *await self._recovery(spec),
@@ -282,7 +283,7 @@ class Checklist:
             *unused_settings(spec, raw["spec"]),
         ]
         is_stale = stored is not None and await self._is_stale(network, stored)
-        return with_reported(findings, spec, status, is_disposable=is_disposable(raw["metadata"]), is_stale=is_stale)
+        return with_reported(findings, spec, status, is_disposable=is_for_tests, is_stale=is_stale)
 
     async def _is_stale(self, network: NetworkRef, stored: Object) -> bool:
         pods = await self.cluster.items("pods", network.namespace, labels.selector_of(network.name))

@@ -13,6 +13,7 @@ from ccf_operator.cli.preflight.findings import Finding, Refused, Result
 from ccf_operator.contract.layout import SYNC
 from ccf_operator.domain.default_durability import EffectiveSpec, why_mode_must_be_set
 from ccf_operator.domain.new_service import will_create_service
+from ccf_operator.domain.presentation.durability_summary import SINGLE_NODE_RISK, warns_of_single_node
 
 CLASS, RECLAIM_POLICY, BINDING_MODE = "storage.class", "storage.reclaim-policy", "storage.binding-mode"
 
@@ -96,8 +97,20 @@ def judge_access_mode(storage: Storage, destinations: Sequence[Destination]) -> 
     )
 
 
-def judge_durability(spec: EffectiveSpec, status: NetworkStatus, admitted: Object | None) -> Finding:
-    """Return whether the ledger is synced. `admitted` is the node pod that a dry run returned, if any."""
+def judge_durability(
+    spec: EffectiveSpec, status: NetworkStatus, admitted: Object | None, *, is_disposable: bool = False
+) -> Finding:
+    """Return whether commits are durable. `admitted` is the node pod that a dry run returned, if any."""
+    found = _judge_sync(spec, status, admitted)
+    if not warns_of_single_node(spec, is_disposable=is_disposable):
+        return found
+    fix = "Set spec.nodes to 3."
+    if found.result is Result.PASS:
+        return Finding(found.id, Result.WARNING, SINGLE_NODE_RISK, fix)
+    return Finding(found.id, found.result, f"{found.message} {SINGLE_NODE_RISK}", f"{found.fix} {fix}")
+
+
+def _judge_sync(spec: EffectiveSpec, status: NetworkStatus, admitted: Object | None) -> Finding:
     check = "storage.durability"
     if will_create_service(spec, status) and (why := why_mode_must_be_set(spec)) is not None:
         return Finding(check, Result.FAILURE, why, "Set spec.storage.durability.")
@@ -108,9 +121,6 @@ def judge_durability(spec: EffectiveSpec, status: NetworkStatus, admitted: Objec
     if spec.durability is Durability.SYNCHRONOUS and spec.is_confidential:
         message = "The operator cannot verify synchronous writes in a confidential pod, so nothing syncs the ledger."
         return Finding(check, Result.WARNING, message, "Set spec.storage.durability to Periodic.")
-    if spec.durability is Durability.SYNCHRONOUS and spec.nodes == 1:
-        message = "From CCF 7.0.15, a single node can lose committed transactions even with synchronous writes."
-        return Finding(check, Result.WARNING, message, "Set spec.nodes to 3.")
     if spec.durability is Durability.SYNCHRONOUS:
         message = "Synchronous writes require ext4 or XFS. The Durable condition shows whether they are verified."
         return Finding(check, Result.PASS, message)

@@ -23,7 +23,7 @@ from ccf_operator.cli.cluster.staleness import Staleness
 from ccf_operator.cli.display.formatting import sentence
 from ccf_operator.cli.display.output import marked
 from ccf_operator.domain.presentation.concerns import Effect, concerns, needs_administrator
-from ccf_operator.domain.presentation.durability_summary import DurabilityReason
+from ccf_operator.domain.presentation.durability_summary import DurabilityReason, may_report_unwritten_commits
 from ccf_operator.domain.presentation.join_port_summary import JoinReason
 from ccf_operator.domain.presentation.reasons import Runbook
 
@@ -31,6 +31,7 @@ _SETTINGS = "See docs/operate/unattended-recovery.md."
 _MEMBER = "See docs/operate/operator-member.md."
 _LATER = "Run this command again later."
 _NEXT = "Follow the next step."
+_REOPEN = "The members or their agents must still reopen the service."
 
 
 class Answer(StrEnum):
@@ -64,13 +65,13 @@ def judge_unattended(network: Network, node_answers: Mapping[str, NodeAnswers], 
     if doubt := next(_doubts(network), None):
         return Outlook(Answer.UNKNOWN, doubt)
     # A standing approval does not cover synchronous writes that failed, or that were never verified.
-    is_unverified = _reason(status, ConditionType.DURABLE) in (
+    is_unverified = _is(status, ConditionType.DURABLE, "Unknown") or _reason(status, ConditionType.DURABLE) in (
         DurabilityReason.UNSUPPORTED,
         DurabilityReason.NOT_REPORTED,
     )
     if _is(status, ConditionType.DURABLE, "True") or (_accepts_unsynced_writes(network) and not is_unverified):
-        return Outlook(Answer.YES, "A crash with intact volumes needs no administrator.")
-    return Outlook(Answer.YES, f"A crash of CCF needs no administrator, but a power cut does. {_SETTINGS}")
+        return Outlook(Answer.YES, f"A crash with intact volumes needs no administrator. {_REOPEN}")
+    return Outlook(Answer.YES, f"A crash of CCF needs no administrator, but a power cut does. {_REOPEN} {_SETTINGS}")
 
 
 def unattended_line(outlook: Outlook) -> RenderableType:
@@ -99,7 +100,7 @@ def _causes(network: Network) -> Iterator[str]:
             yield f"A confidential pod can lose its last writes. Set a standing approval. {_SETTINGS}"
         if network.archive is not None and network.archive.status.condition(HealthCondition.STALLED):
             yield f"The archive is failing. See {Runbook.ARCHIVE_AND_FAILOVER.path}."
-        if _reason(status, ConditionType.DURABLE) == DurabilityReason.SINGLE_NODE:
+        if may_report_unwritten_commits(status):
             yield "A single node can lose its last commits. Set spec.nodes to 3."
     if status.condition(ConditionType.OPERATOR_MEMBER_USABLE) is None:
         yield f"Without an operator member, each new node waits for votes. {_MEMBER}"

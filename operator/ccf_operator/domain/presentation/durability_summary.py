@@ -6,6 +6,8 @@ from enum import StrEnum
 
 from ccf_operator.api.durability import Durability, SyncState
 from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.spec import CCFNetworkSpec
+from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation.message import ConditionState
 from ccf_operator.domain.recovery.data_loss.assessment import may_commit_before_writing
@@ -16,6 +18,10 @@ WRITES_PER_ELECTION_TIMEOUT = 200
 """A disk is too slow if a burst of this many transactions can delay a heartbeat until an election starts."""
 
 _ADVICE = "To survive a power failure without approval, set spec.storage.durability to Synchronous."
+SINGLE_NODE_RISK = (
+    "The field spec.nodes is 1. A network with only one node can lose committed transactions in every durability mode, "
+    "because one disk holds them. From CCF 7.0.15, that node can also report a commit before it writes it."
+)
 
 
 class DurabilityReason(StrEnum):
@@ -28,6 +34,7 @@ class DurabilityReason(StrEnum):
     UNSUPPORTED = "Unsupported"
     SYNC_FAILING = "SyncFailing"
     SINGLE_NODE = "SingleNode"
+    SINGLE_TEST_NODE = "SingleTestNode"
     ROLLOUT_PENDING = "RolloutPending"
     NOT_REPORTED = "NotReported"
 
@@ -43,11 +50,38 @@ DURABILITY_PROBLEMS = frozenset(
 """The reasons that mean that the durability in the spec does not work as intended."""
 
 
+def warns_of_single_node(spec: CCFNetworkSpec, *, is_disposable: bool) -> bool:
+    """Return whether the spec asks for one node, although the network's commits matter."""
+    return spec.nodes == 1 and not _is_for_tests(spec, is_disposable=is_disposable)
+
+
+def _is_for_tests(spec: CCFNetworkSpec, *, is_disposable: bool) -> bool:
+    return is_disposable or spec.restore_drill is not None
+
+
+def may_report_unwritten_commits(status: NetworkStatus) -> bool:
+    """Return whether a node commits alone, so that even a crash of its process can lose a commit."""
+    return any(may_commit_before_writing(status, record.node_id or "") for record in status.joined_nodes())
+
+
 def summarize_durability(context: ReadOnlyContext) -> ConditionState:
     """Return the Durable condition. It is True only if synchronous writes were verified for every joined node."""
-    spec, nodes = context.spec, context.status.joined_nodes()
+    nodes = context.status.joined_nodes()
     if not nodes:
         return ConditionState(None, DurabilityReason.NOT_REPORTED)
+    found = _summarize_writes(context, nodes)
+    if not warns_of_single_node(context.spec, is_disposable=context.observation.is_disposable):
+        return found
+    # A recovered service may be opening alone, and more nodes in the spec would hold it again.
+    when = "Set" if context.status.attempt is None else "After the recovery, set"
+    warning = f"{SINGLE_NODE_RISK} {when} spec.nodes to 3."
+    if found.reason in (DurabilityReason.SYNC_FAILING, DurabilityReason.UNSUPPORTED):
+        return found._replace(message=join_sentences(found.message, warning))  # These reasons have their own alert.
+    return ConditionState(found.status, DurabilityReason.SINGLE_NODE, warning)
+
+
+def _summarize_writes(context: ReadOnlyContext, nodes: list[NodeRecord]) -> ConditionState:
+    spec = context.spec
     for record in nodes:
         if (known := record.durability) is not None and known.state is SyncState.FAILED:
             if known.mode is Durability.PERIODIC:
@@ -94,9 +128,11 @@ def _synchronous(context: ReadOnlyContext, nodes: list[NodeRecord]) -> Condition
     }
     if len(latencies) < len(nodes):
         return ConditionState(None, DurabilityReason.NOT_REPORTED)
-    if any(may_commit_before_writing(context.status, record.node_id or "") for record in nodes):
+    if may_report_unwritten_commits(context.status):
         message = "In this CCF version, a single node can report a commit before it writes it. Run at least two nodes."
-        return ConditionState(False, DurabilityReason.SINGLE_NODE, message)
+        is_exempt = _is_for_tests(context.spec, is_disposable=context.observation.is_disposable)
+        reason = DurabilityReason.SINGLE_TEST_NODE if is_exempt else DurabilityReason.SINGLE_NODE
+        return ConditionState(False, reason, message)
     durable = "Every committed transaction is on a majority of the disks."
     slowest, timeout = max(latencies, key=latencies.__getitem__), milliseconds(context.spec.consensus.election_timeout)
     if latencies[slowest] * WRITES_PER_ELECTION_TIMEOUT <= timeout:

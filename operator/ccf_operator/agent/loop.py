@@ -26,7 +26,7 @@ from ccf_operator.agent.self_test import TrustedNodes, self_test, unresponsive_u
 from ccf_operator.agent.settings import Settings
 from ccf_operator.agent.sites import Sites
 from ccf_operator.agent.state_directory import StateDirectory
-from ccf_operator.ccf.governance.gov_api import GovernanceClient, Refusal
+from ccf_operator.ccf.governance.gov_api import SHARES_ADVICE, GovernanceClient, Refusal
 from ccf_operator.ccf.governance.messages import MessageType
 from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.agent_state import State, Stored
@@ -169,6 +169,7 @@ class Agent:
         if decision.memory.situation != self._last_situation:
             self._last_situation = decision.memory.situation
             self._note_outcome(Problem.SENDING, None)
+            self._set_problem(Problem.SHARES, None)
         self._note_outcome(Problem.READING, _reading_failure(observation, decision))
         if (observation.problem or observation.is_lagging) and not decision.needs_member:
             self._failed_node = summary.node_id
@@ -211,6 +212,9 @@ class Agent:
             elif error.refusal in (Refusal.ALREADY_RECOVERING, Refusal.PROPOSAL_REPLAY):
                 # CCF has enough shares and is decrypting the ledger, or it has this proposal already.
                 self._note_outcome(Problem.SENDING, None)
+            elif error.refusal is Refusal.SHARES_FAILED:
+                # CCF accepts the next share again, so only a new state of the service ends this problem.
+                self._set_problem(Problem.SHARES, f"{error}. {SHARES_ADVICE}")
             else:
                 self._failed_node = view.summary.node_id
                 self._note_outcome(Problem.SENDING, f"The agent cannot send its {kind}: {error}")

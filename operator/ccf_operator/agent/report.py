@@ -31,6 +31,7 @@ class Problem(StrEnum):
     STORAGE = "Storage"
     READING = "Reading"
     SENDING = "Sending"
+    SHARES = "Shares"
     INTERNAL = "Internal"
 
 

@@ -48,7 +48,7 @@ GROUPS = {
     },
     "For consortium members": {
         "keys": LazyCommand("keys:keys", "Save the paths of your key files, and test your keys."),
-        "members": LazyCommand("members:members", "List the members and check that they can recover."),
+        "members": LazyCommand("members:members", "List the members and count their recovery shares."),
         "attestation": LazyCommand("attestation:attestation", "Verify the attestation reports of the nodes."),
         "ack": LazyCommand("members:ack", "Acknowledge the service state to become an active member."),
         "open": LazyCommand("members:open_", "Vote to open a new or recovered service."),

@@ -75,9 +75,10 @@
     });
 
   const certificate = Object.keys(given.ids)[0];
-  const givesShares = (what) => () => {
+  const ensureNotRecovering = (what) => {
     if (given.recovering) throw new Error(`${what} is refused while the service is recovering`);
   };
+  let isRekeyed = false;
   const quiet = () => undefined;
   globalThis.console = { log: quiet, info: quiet, warn: quiet, error: quiet, debug: quiet };
   globalThis.ccf = {
@@ -121,8 +122,16 @@
       if (previous !== undefined) fromBuffer(previous);
       fromBuffer(next);
     },
-    triggerLedgerRekey: givesShares("a new ledger secret"),
-    triggerRecoverySharesRefresh: givesShares("a refresh of recovery shares"),
+    triggerLedgerRekey: () => {
+      ensureNotRecovering("a new ledger secret");
+      isRekeyed = true;
+      globalThis.hasOutdatedShares = false;
+    },
+    triggerRecoverySharesRefresh: () => {
+      ensureNotRecovering("a refresh of recovery shares");
+      // A new secret takes effect in the next transaction, so CCF issues shares of the previous one.
+      globalThis.hasOutdatedShares = isRekeyed;
+    },
     triggerLedgerChunk: quiet,
     triggerSnapshot: quiet,
     shuffleSealedShares: quiet,

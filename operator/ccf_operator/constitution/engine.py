@@ -73,6 +73,10 @@ class Thrown(Exception):
     """Reports that the constitution threw an exception or could not be evaluated."""
 
 
+class OutdatedShares(Thrown):
+    """Reports that `apply` succeeded, but left shares that cannot decrypt the ledger (CCF facts §6.6)."""
+
+
 @dataclass(frozen=True)
 class Environment:
     """Describes the environment in which a constitution runs.
@@ -94,7 +98,7 @@ class Environment:
 def call(source: str, function: Function, arguments: list[Any], found: Environment) -> Any:
     """Call a constitution function and return its result as JSON data, or None for undefined.
 
-    Raises Thrown if the function throws an exception.
+    Raises Thrown if the function throws an exception, and its subclass OutdatedShares if it destroys the shares.
     """
     context = _evaluated(source, function is Function.APPLY, found)
     try:
@@ -104,6 +108,8 @@ def call(source: str, function: Function, arguments: list[Any], found: Environme
     finally:
         if not found.has_all_tables and (missing := context.eval("globalThis.missingTable")):
             raise Thrown(f"{_UNTRIED}{missing}")
+    if context.eval("globalThis.hasOutdatedShares"):
+        raise OutdatedShares("It issues recovery shares after a rekey, and those shares cannot decrypt the ledger.")
     return None if answer is None else json.loads(answer)
 
 

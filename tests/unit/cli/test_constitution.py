@@ -19,7 +19,8 @@ from support.docs.pages import ROOT, blocks
 pytestmark = pytest.mark.component
 
 FILES = [
-    ROOT / "tests/fixtures/ccf/constitution" / f"{name}.js" for name in ("validate", "apply", "resolve", "actions")
+    *(ROOT / f"tests/fixtures/ccf/constitution/{name}.js" for name in ("validate", "apply", "resolve", "actions")),
+    ROOT / "tests/fixtures/ccf/without_rekey.js",
 ]
 CONSTITUTION = "\n".join(file.read_text() for file in FILES)
 OLD, NEW = CCFVersion(7, 0, 6), CCFVersion(7, 0, 22)
@@ -58,6 +59,34 @@ def test_membership_changes_must_be_refused_during_recovery(sample: SampleServic
     assert with_verdict(try_constitution(CONSTITUTION, OLD, sample), Verdict.FAILS) == set()
     assert with_verdict(try_constitution(CONSTITUTION, NEW, sample), Verdict.FAILS) == changes
     assert with_verdict(try_constitution(guarded(), NEW, sample), Verdict.FAILS) == set()
+
+
+SHARES_FOR_EACH_ACTION = """
+handlers.trigger_ledger_rekey = handlers.remove_member = () => ccf.node.triggerLedgerRekey();
+handlers.trigger_recovery_shares_refresh = () => ccf.node.triggerRecoverySharesRefresh();
+handlers.set_service_configuration = handlers.set_recovery_threshold;
+"""
+
+
+def test_shares_after_a_rekey_fail_the_check(sample: SampleService) -> None:
+    found = try_constitution(CONSTITUTION + SHARES_FOR_EACH_ACTION, OLD, sample)
+    failed = {one.action: one.why for one in found if one.verdict is Verdict.FAILS}
+    assert failed.keys() == {"set_recovery_threshold", "set_service_configuration", "trigger_recovery_shares_refresh"}
+    assert all("remove_member or trigger_ledger_rekey" in why for why in failed.values())
+
+
+@pytest.mark.parametrize(("first", "second", "fails"), [("Refresh", "Rekey", False), ("Rekey", "Refresh", True)])
+def test_one_action_must_rekey_last(sample: SampleService, first: str, second: str, fails: bool) -> None:
+    calls = {"Rekey": "ccf.node.triggerLedgerRekey();", "Refresh": "ccf.node.triggerRecoverySharesRefresh();"}
+    source = f"{CONSTITUTION} handlers.set_member_data = () => {{ {calls[first]} {calls[second]} }};"
+    assert bool(with_verdict(try_constitution(source, OLD, sample), Verdict.FAILS)) is fails
+
+
+def test_documented_guard_prevents_shares_after_a_rekey(sample: SampleService) -> None:
+    [guard] = [it.text for it in blocks("reference/constitution.md") if "checkShareOrder" in it.text]
+    called = "export function apply(proposal, proposalId) {\n"
+    source = guard + changed(called, f"{called}  checkShareOrder(JSON.parse(proposal).actions);\n")
+    assert with_verdict(try_constitution(source + SHARES_FOR_EACH_ACTION, OLD, sample), Verdict.FAILS) == set()
 
 
 def test_an_untestable_action_does_not_count_as_refused(sample: SampleService) -> None:

@@ -161,9 +161,3 @@ def test_an_incomplete_constitution_is_not_proposed():
         checked_actions(actions, "the proposal")
     with pytest.raises(Failure, match="resolve"):
         check_prepared(messages.proposal(actions, 0), "message")
-
-
-@pytest.mark.parametrize("order", [1, -1])
-def test_new_shares_after_a_rekey_have_a_warning(order):
-    actions = [{"name": name} for name in ("remove_member", "set_recovery_threshold")[::order]]
-    assert ("separate proposals" in prompt(json.dumps({"actions": actions}), 400)) is (order == 1)

@@ -121,6 +121,7 @@ def test_the_triage_page_has_the_anchors_that_the_chart_value_runbook_url_needs(
 
 def test_runbook_enum_matches_the_pages_alerts_and_reasons() -> None:
     without_reason = {"recover-by-hand.md", "agent-refused.md", "failover.md", "find-out-what-was-lost.md"}
+    without_reason.add("shares-fail.md")  # Only a member sees the error.
     assert {*Runbook, *without_reason} == set(PAGES)
     linked = {*ALERTS.values(), *(runbook.path for runbook in RUNBOOK_OF_REASON.values())}
     assert {one.path for one in Runbook} == {*linked, Runbook.CLUSTER_LOST.path}  # for an unclaimed archive

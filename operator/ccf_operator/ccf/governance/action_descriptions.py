@@ -6,7 +6,6 @@ import json
 import re
 from collections.abc import Callable, Iterable, Mapping
 from datetime import UTC, datetime
-from itertools import dropwhile
 from typing import Any
 
 from ccf_operator.ccf.governance.actions import ActionName, certificate_seconds
@@ -74,21 +73,6 @@ def power_warnings(action: Action) -> list[str]:
         if args.get("recovery_role") == "Owner":
             effects.append("adds a recovery owner, who can recover the service and decrypt its ledger alone")
     return [f"The proposal {effect}." for effect in effects]
-
-
-_REKEYS = {"remove_member", "trigger_ledger_rekey"}
-_ISSUES_SHARES = {"set_recovery_threshold", "set_service_configuration", "trigger_recovery_shares_refresh"}
-
-
-def combination_warnings(actions: Iterable[Action]) -> list[str]:
-    """Warn if CCF's sample constitution could rekey the ledger, and then issue shares of the previous secret."""
-    names = (action["name"] for action in actions)
-    if _ISSUES_SHARES.isdisjoint(dropwhile(lambda name: name not in _REKEYS, names)):
-        return []
-    return [
-        "The proposal can rekey the ledger and then issue new recovery shares. With CCF's sample constitution, those "
-        "shares cannot recover the service. Unless yours prevents that, use separate proposals."
-    ]
 
 
 _MAX_LENGTH = 300

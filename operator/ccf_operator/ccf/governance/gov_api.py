@@ -107,6 +107,7 @@ class Refusal(StrEnum):
 
     MEMBER_NOT_ACTIVE = "Signer is not an ACTIVE member"
     MEMBER_NOT_KNOWN = "Signer is not a known member"
+    SHARES_FAILED = "Failed to initiate private recovery"
     NOT_WAITING_FOR_SHARES = "ServiceNotWaitingForRecoveryShares"
     FRONTEND_NOT_OPEN = "FrontendNotOpen"
     PROPOSAL_TOO_OLD = "ProposalCreatedTooLongAgo"
@@ -116,6 +117,14 @@ class Refusal(StrEnum):
     VOTE_EXISTS = "VoteAlreadyExists"
     INVALID_AUTHENTICATION = "InvalidAuthenticationInfo"
     ALREADY_RECOVERING = "NodeAlreadyRecovering"
+
+
+SHARES_RUNBOOK = "docs/runbooks/shares-fail.md"
+SHARES_ADVICE = (
+    "The submitted shares cannot decrypt the ledger, and CCF has discarded all of them. Any one of them may be wrong. "
+    f"Tell the other members and the cluster administrator, and follow {SHARES_RUNBOOK}."
+)
+"""What the plugin and the agent tell a member after `Refusal.SHARES_FAILED`."""
 
 
 class GovernanceError(Exception):

@@ -105,9 +105,7 @@ class _Addition:
         """Return the proposal that is due, or a message if none is. Raises Failure if the arguments do not fit."""
         now = await participants.membership(session)
         records = await session.read("/gov/service/members", parse_members)
-        with session.explaining_errors():
-            constitution = (await session.client.read("/gov/service/constitution")).content.decode(errors="replace")
-        gives_shares_later = member_changes.can_give_shares_later(constitution)
+        gives_shares_later = member_changes.can_give_shares_later(await session.constitution())
 
         member = self.member
         existing = next((one for one in records if one.member_id == member.member_id), None)

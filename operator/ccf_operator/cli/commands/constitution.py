@@ -71,7 +71,8 @@ async def check(
     """Report the actions that would fail with a constitution.
 
     The command runs the constitution locally against a sample service. It tests each action that the operator and the
-    member commands propose, and the actions that must be refused during a recovery.
+    member commands propose, and the actions that must be refused during a recovery. It also tests whether a proposal
+    can issue recovery shares after a rekey, which makes the service unrecoverable.
 
     A '!' marks a result that may be intentional or an action that cannot be tested. It does not count as a failure.
     Without --ccf-version, --network or --url, the command uses the newest CCF version that the plugin knows.

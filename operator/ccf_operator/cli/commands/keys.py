@@ -116,6 +116,7 @@ async def check(
     """Test that your keys can sign and can decrypt your recovery share.
 
     It sends no signature or share, and prints no share. For an HSM, specify the same commands as for the member agent.
+    Only a recovery shows whether the shares decrypt the ledger.
     """
     certificate = load_certificate(cert)
     if sign_command is not None:

@@ -62,10 +62,11 @@ Shown = Annotated[
 
 @on_service
 async def members(target: Target, service: ServiceOptions, output: Output = Format.TEXT) -> None:
-    """List the members and check that they can recover.
+    """List the members and count their recovery shares.
 
     The command warns you if the active members hold too few recovery shares, if the absence of one member would make
-    a recovery impossible, or if member agents would refuse the recovery threshold.
+    a recovery impossible, or if member agents would refuse the recovery threshold. It cannot test whether the shares
+    decrypt the ledger.
     """
     async with session_of(target, service) as session:
         session.require_safe()

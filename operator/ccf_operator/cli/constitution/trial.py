@@ -19,7 +19,7 @@ from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.cli.constitution.sample_service import JOINER, NODE, PROPOSAL, SampleService, Situation
 from ccf_operator.cli.display.terminal import warn
-from ccf_operator.constitution.engine import Environment, Function, Thrown, call, parameters, untried
+from ccf_operator.constitution.engine import Environment, Function, OutdatedShares, Thrown, call, parameters, untried
 from ccf_operator.model.plurals import counted
 
 _PARAMETERS = {Function.VALIDATE: (1, 1), Function.RESOLVE: (3, 4), Function.APPLY: (2, 2)}
@@ -95,6 +95,7 @@ def try_constitution(source: str, version: CCFVersion, sample: SampleService) ->
     return [
         *trial.needed(),
         *trial.code_upgrade_actions(),
+        *trial.shares_after_rekey(),
         *trial.refused_while_recovering(),
         *trial.obsolete_actions(),
         *trial.missing_votes(),
@@ -184,6 +185,26 @@ class _Trial:
         known = [action for action in every if not self._is_missing(action, Situation.OPEN)]
         for action in known or [of_snp]:
             yield self._try(action, Proposer.MEMBERS, Situation.OPEN)
+
+    def shares_after_rekey(self) -> Iterator[Finding]:
+        """Find the actions that destroy the recovery shares if they follow a rekey in the same proposal."""
+        rekeys = actions.remove_member(member_id(self._sample.members[-1])), actions.trigger_ledger_rekey()
+        issuing: tuple[Action, ...] = (
+            actions.set_recovery_threshold(2),
+            {"name": "set_service_configuration", "args": {"recovery_threshold": 2}},
+            actions.trigger_recovery_shares_refresh(),
+        )
+        for action in issuing:
+            if after := [rekey["name"] for rekey in rekeys if self._outdates_shares(rekey, action)]:
+                why = (
+                    f"After {' or '.join(after)} in the same proposal, this action issues recovery shares that cannot "
+                    "decrypt the ledger."
+                )
+                fix = (
+                    "Make apply() refuse this order. If such a proposal may have passed, refresh the shares in a "
+                    'proposal of its own. See "Shares after a rekey" in docs/reference/constitution.md.'
+                )
+                yield Finding(Verdict.FAILS, why, action["name"], Proposer.MEMBERS, Situation.OPEN, fix)
 
     def refused_while_recovering(self) -> Iterator[Finding]:
         """Test that actions that change who can recover the service are refused during a recovery."""
@@ -277,6 +298,17 @@ class _Trial:
             return refused
         return None
 
+    def _outdates_shares(self, *proposed: Action) -> bool:
+        """Return whether the constitution applies the proposal, and leaves shares of the previous ledger secret."""
+        proposal, environment = _proposal(*proposed), self._environment(Situation.OPEN)
+        try:
+            found = call(self._source, Function.VALIDATE, [proposal], environment)
+            if isinstance(found, dict) and found.get("valid"):
+                call(self._source, Function.APPLY, [proposal, PROPOSAL], environment)
+        except Thrown as thrown:
+            return isinstance(thrown, OutdatedShares)
+        return False
+
     def _passes_without_votes(self, action: Action, proposer: object, situation: Situation = Situation.OPEN) -> bool:
         try:
             return self._resolve(action, situation, proposer, []) == VotingState.ACCEPTED
@@ -341,5 +373,5 @@ class _Trial:
         )
 
 
-def _proposal(action: Action) -> str:
-    return json.dumps({"actions": [action]})
+def _proposal(*proposed: Action) -> str:
+    return json.dumps({"actions": proposed})

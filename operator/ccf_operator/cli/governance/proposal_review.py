@@ -19,7 +19,7 @@ from typing import Any
 from rich.console import Console, ConsoleOptions, RenderableType, RenderResult
 from rich.text import Text
 
-from ccf_operator.ccf.governance.action_descriptions import combination_warnings, known_description, power_warnings
+from ccf_operator.ccf.governance.action_descriptions import known_description, power_warnings
 from ccf_operator.ccf.governance.messages import Action, member_id
 from ccf_operator.cli.display.output import Commands, marked
 from ccf_operator.cli.governance.user_validity import certificate_warnings
@@ -84,7 +84,6 @@ def review_proposal(
             case {"name": "set_user", "args": {"cert": str(pem)}}:
                 with suppress(ValueError):
                     warnings += certificate_warnings(pem, datetime.now(UTC))
-    warnings += combination_warnings(proposal["actions"])
     if len(proposal) > 1:
         others = _Values(full)
         others.add_fields("(proposal).", proposal, "actions")

@@ -1,4 +1,4 @@
-"""Checks whether the members can recover the service, even if one is absent, and whether their agents would act."""
+"""Checks whether the members hold enough shares, even if one is absent, and whether their agents would act."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ class Recoverability:
 
 
 def recoverability(people: Sequence[ConsortiumMember], threshold: int | None) -> Recoverability:
-    """Assess whether the members can recover the service, and whether agents with the default policy would help."""
+    """Assess whether the members hold enough shares, and whether agents with the default policy would help."""
     if threshold is None:
         return Recoverability("The recovery threshold is unknown.", "dim")
     found = _availability(people, threshold)
@@ -88,7 +88,8 @@ def _availability(people: Sequence[ConsortiumMember], threshold: int) -> Recover
         if (lowest := default_threshold(len(holders))) < threshold:
             return Recoverability(words, "warn", f"Add recovery members, or propose a recovery threshold of {lowest}.")
         return Recoverability(words, "warn", "Add recovery members. Member agents refuse a lower recovery threshold.")
-    return Recoverability("The service can be recovered even if any one member is unavailable.", "good")
+    # Only a recovery shows whether the shares can decrypt the ledger (CCF facts §6.6).
+    return Recoverability("The members hold enough recovery shares even if any one member is unavailable.", "good")
 
 
 def _have_enough_shares(holders: Sequence[ConsortiumMember], threshold: int) -> bool:

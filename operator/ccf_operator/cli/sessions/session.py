@@ -10,6 +10,7 @@ from http import HTTPStatus
 from typing import Any
 
 from ccf_operator.ccf.governance.gov_api import (
+    SHARES_ADVICE,
     Answer,
     AnswerRejected,
     GovernanceClient,
@@ -138,6 +139,11 @@ class Session:
                 return None
             raise
 
+    async def constitution(self) -> str:
+        """Return the text of the constitution in force. Raises Failure if the request fails."""
+        with self.explaining_errors():
+            return (await self.client.read("/gov/service/constitution")).content.decode(errors="replace")
+
     async def post(self, message: Message) -> Answer:
         """Send a signed message and wait until its transaction is committed. Raises Failure if either fails."""
         answer = await self.send(message)
@@ -192,6 +198,7 @@ def _advice(refusal: Refusal | None, access: Access) -> str:
         Refusal.MEMBER_NOT_ACTIVE: f"Acknowledge the service state first:\n  {command('ack')}",
         Refusal.MEMBER_NOT_KNOWN: "Check --cert. This certificate does not belong to a member of the consortium.",
         Refusal.NOT_WAITING_FOR_SHARES: f"The members must accept the recovered service first:\n  {command('open')}",
+        Refusal.SHARES_FAILED: SHARES_ADVICE,
         Refusal.FRONTEND_NOT_OPEN: "The node is not ready for governance requests yet. Retry in a moment.",
         Refusal.PROPOSAL_TOO_OLD: "Correct this computer's clock, or prepare the message again. If the clock is "
         "correct, earlier proposals were dated in the future. Retry after the Unix time in CCF's message.",

@@ -8,13 +8,14 @@ import os
 import re
 import shutil
 import sys
-from collections.abc import AsyncIterator, Callable, Mapping
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any
 
 from ccf_operator.cli.cluster.kubectl_preferences import environment_without_preferences
+from ccf_operator.cli.cluster.sign_in import HOW_TO_SIGN_IN, LOG_LINE, SIGN_IN_FAILED, ErrorOutput, SignInQueue
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.runtime.signals import not_ignored
 
@@ -22,7 +23,6 @@ Object = dict[str, Any]
 
 FORWARD_TIMEOUT = 10.0
 _LONGEST_LINE = 4 * 1024 * 1024
-_LOG_LINE = re.compile(r"[EWI]\d{4} \d\d:\d\d:\d\d")
 _MISSING_OBJECT = re.compile(r'\(NotFound\): \S+ "[^"]+" not found')
 _MISSING_KIND = re.compile(
     r"the server doesn't have a resource type|no matches for kind"
@@ -44,6 +44,7 @@ class Kubectl:
     kubeconfig: str | None = None
     context: str | None = None
     namespace: str | None = None
+    sign_in: SignInQueue = field(default_factory=SignInQueue, compare=False, repr=False)
 
     @property
     def flags(self) -> list[str]:
@@ -58,7 +59,7 @@ class Kubectl:
 
     def within(self, namespace: str) -> Kubectl:
         """Return a copy that uses the given namespace."""
-        return Kubectl(self.kubeconfig, self.context, namespace)
+        return Kubectl(self.kubeconfig, self.context, namespace, self.sign_in)
 
     async def run(
         self, *arguments: str, stdin: str | None = None, on_warning: Callable[[str], None] | None = None
@@ -67,11 +68,17 @@ class Kubectl:
 
         `on_warning` receives each warning of the API server, which the error then omits.
         """
-        process = await self._start(*arguments, stdin=stdin is not None)
-        try:
-            output, stderr = await process.communicate(stdin.encode() if stdin is not None else None)
-        finally:
-            await _stop(process)
+        if arguments[0] == "get":
+            async with self.sign_in.reading():
+                return await self._run(arguments, stdin, on_warning)
+        await self.sign_in.wait()
+        return await self._run(arguments, stdin, on_warning)
+
+    async def _run(self, arguments: Sequence[str], stdin: str | None, on_warning: Callable[[str], None] | None) -> str:
+        async with self._running(*arguments, stdin=stdin) as (process, errors):
+            assert process.stdout is not None
+            output = await process.stdout.read()
+            stderr = await errors.content()
         if on_warning is not None:
             for warning in _WARNING.findall(stderr):
                 on_warning(warning.decode(errors="replace").strip())
@@ -106,17 +113,15 @@ class Kubectl:
 
     async def lines(self, *arguments: str) -> AsyncIterator[str]:
         """Run kubectl and yield each line of output as it arrives. Raises KubectlFailed at the end if it failed."""
-        process = await self._start(*arguments)
-        assert process.stdout is not None
-        assert process.stderr is not None
-        try:
+        await self.sign_in.wait()
+        async with self._running(*arguments) as (process, errors):
+            assert process.stdout is not None
             async for line in process.stdout:
+                errors.mark_answered()
                 yield line.decode(errors="replace").rstrip("\n")
-            stderr = await process.stderr.read()
-            if await process.wait() != 0:
+            stderr = await errors.content()
+            if process.returncode != 0:
                 raise KubectlFailed(_error_summary(stderr) or f"exit code {process.returncode}")
-        finally:
-            await _stop(process)
 
     @asynccontextmanager
     async def forward(self, pod: str, port: int) -> AsyncIterator[str]:
@@ -124,28 +129,45 @@ class Kubectl:
 
         Raises KubectlFailed if port forwarding does not start.
         """
-        process = await self._start("port-forward", f"pod/{pod}", f":{port}")
-        try:
+        await self.sign_in.wait()
+        async with self._running("port-forward", f"pod/{pod}", f":{port}") as (process, errors):
             assert process.stdout is not None
             try:
-                async with asyncio.timeout(FORWARD_TIMEOUT):
+                async with asyncio.timeout(FORWARD_TIMEOUT) as limit:
+                    # The user decides how long a sign-in takes.
+                    errors.on_prompt = lambda: None if limit.expired() else limit.reschedule(None)
                     output = (await process.stdout.readline()).decode(errors="replace")
             except TimeoutError as error:
                 raise KubectlFailed(
                     f"Port forwarding to pod {pod} did not start within {FORWARD_TIMEOUT:g} seconds."
                 ) from error
+            errors.mark_answered()
             found = _LISTENING.search(output)
             if found is None:
-                assert process.stderr is not None
                 raise KubectlFailed(
-                    _error_summary(await process.stderr.read())
+                    _error_summary(await errors.content())
                     or f"Port forwarding to pod {pod} printed unexpected output: {output!r}"
                 )
             yield f"127.0.0.1:{found.group(1)}"
+
+    @asynccontextmanager
+    async def _running(
+        self, *arguments: str, stdin: str | None = None
+    ) -> AsyncIterator[tuple[asyncio.subprocess.Process, ErrorOutput]]:
+        """Start kubectl, and stop it when the context closes."""
+        process = await self._start(*arguments, stdin=stdin is not None)
+        errors = ErrorOutput(process)
+        try:
+            if stdin is not None:
+                assert process.stdin is not None
+                process.stdin.write(stdin.encode())
+                process.stdin.close()  # The pipe stays open until kubectl has read everything, or has exited.
+            yield process, errors
         finally:
+            errors.close()
             await _stop(process)
 
-    async def _start(self, *arguments: str, stdin: bool = False) -> asyncio.subprocess.Process:
+    async def _start(self, *arguments: str, stdin: bool) -> asyncio.subprocess.Process:
         program = os.environ.get("KUBECTL") or shutil.which("kubectl")
         if program is None:
             raise Failure(
@@ -179,12 +201,13 @@ async def _stop(process: asyncio.subprocess.Process) -> None:
     elif process.returncode is None:  # A child inherits an ignored signal.
         process.kill()
     await process.wait()
+    process._transport.close()  # type: ignore[attr-defined]  # A credential plugin can outlive kubectl with its pipes.
 
 
 def _error_summary(stderr: bytes) -> str:
-    """Return kubectl's error output on one line, without its debug log lines."""
-    lines = stderr.decode(errors="replace").strip().splitlines()
-    return "; ".join(line.removeprefix("error: ") for line in lines if not _LOG_LINE.match(line))
+    """Return kubectl's error output on one line, without its debug log lines and without repetitions."""
+    lines = dict.fromkeys(stderr.decode(errors="replace").strip().splitlines())
+    return "; ".join(line.removeprefix("error: ") for line in lines if not LOG_LINE.match(line))
 
 
 def is_missing_kind(error: str) -> bool:
@@ -226,6 +249,8 @@ def cluster_failure(error: KubectlFailed) -> Failure:
     output = str(error)
     if is_missing_kind(output):
         fix = "The operator's CRDs are missing. Install its Helm chart, or select another cluster with --context."
+    elif SIGN_IN_FAILED in output:
+        fix = HOW_TO_SIGN_IN
     elif (advice := _admission_advice(output)) is not None:
         fix = advice
     elif " is invalid: " in output or "strict decoding error" in output:

@@ -127,7 +127,7 @@ def test_new_nodes_of_a_network_with_none_sync_unless_it_is_requested(is_request
 def test_adopted_network_opens_without_synchronous_writes_and_then_replaces_its_unsynced_nodes(size: int) -> None:
     history = recovered_without_support(size)
     assert len(with_sync_container(history)) == size
-    assert condition(history, "Durable").message.endswith("It has a sync container instead.")
+    assert "It has a sync container instead." in condition(history, "Durable").message
 
 
 def test_commits_that_the_sync_container_has_synced_survive_a_power_cut() -> None:

@@ -6,6 +6,9 @@ import pytest
 
 from e2e.harness.waiting import eventually
 
+WHILE_SYNCING = "SingleNode"
+"""The reason of a network with one node, unless its sync fails."""
+
 
 @pytest.mark.extended
 def test_hung_or_killed_sync_container_is_reported_and_ccf_keeps_committing(network):
@@ -23,16 +26,16 @@ def test_hung_or_killed_sync_container_is_reported_and_ccf_keeps_committing(netw
         faults.kill_process(bank.kubectl, node, container="sync")
         return False
 
-    eventually("the network syncs periodically", lambda: is_reported("Periodic"), within=30)
+    eventually("the network syncs periodically", lambda: is_reported(WHILE_SYNCING), within=30)
     faults.freeze(bank.kubectl, node, container="sync")
     eventually("the hung container is reported", lambda: is_reported("SyncFailing"), within=90)
     assert node in bank.condition("Durable")["message"]
     bank.writer.wait_for_more()
     faults.thaw(bank.kubectl, node)
-    eventually("the sync works again", lambda: is_reported("Periodic"), within=30)
+    eventually("the sync works again", lambda: is_reported(WHILE_SYNCING), within=30)
 
     eventually("the killed container is reported", kill_until_reported, within=60, every=1)
     bank.writer.wait_for_more()
-    eventually("the restarted container syncs", lambda: is_reported("Periodic"), within=90)
+    eventually("the restarted container syncs", lambda: is_reported(WHILE_SYNCING), within=90)
     assert bank.running_pod_uids() == before
     bank.check_nothing_is_missing()

@@ -15,6 +15,7 @@ import asyncio
 import ipaddress
 import logging
 import os
+import random
 import ssl
 import time
 from collections.abc import Awaitable, Callable
@@ -35,6 +36,9 @@ POLL_INTERVAL = 0.1
 CONNECT_TIMEOUT = 2.0
 """A Service without endpoints can drop packets, and Linux then retries less and less often. A new attempt is faster."""
 MAX_REDIRECTS = 3
+LONGEST_PAUSE = 1.0
+"""The longest pause before the client repeats a request that an overloaded service refused, in seconds."""
+OVERLOAD_CODE = "TooManyPendingTransactions"
 _FAILURES = (httpx.HTTPError, OSError, KeyError, ValueError)
 
 log = logging.getLogger(__name__)
@@ -45,6 +49,10 @@ Source = Callable[[], Awaitable[str]]
 
 class NotSent(httpx.TransportError):
     """The client found no service that it trusts, so it did not send the request."""
+
+
+class Overloaded(NotSent):
+    """The service had too many pending transactions throughout the wait, so the request had no effect."""
 
 
 class ServiceReplaced(httpx.TransportError):
@@ -111,7 +119,7 @@ class FollowingClient:
     timeout: float = 5.0
     """How long a node can stay unresponsive before the request fails."""
     patience: float = 30.0
-    """How long a request waits for a certificate that matches the service."""
+    """How long a request waits for a certificate that matches the service, and how long for an overloaded service."""
     _service: Service | None = field(default=None, init=False)
     _old_keys: set[bytes] = field(default_factory=set, init=False)
     _fetched: str = field(default="", init=False)
@@ -133,10 +141,21 @@ class FollowingClient:
     async def request(self, method: str, path: str, **options: Any) -> httpx.Response:
         """Run a request at most once, and return the response with any status. `options` go to httpx.
 
-        Raises httpx.TransportError. After NotSent, httpx.ConnectError or httpx.ConnectTimeout, no node has run the
-        request. After any other error, or a status such as 504, a write may have run or may still run later. A read
-        cannot rule that out, so repeat the write only if your application ignores duplicates. See write-a-client.md.
+        Raises httpx.TransportError. After NotSent, Overloaded, httpx.ConnectError or httpx.ConnectTimeout, no node has
+        run the request. After any other error, or a status such as 504, a write may have run or may still run later. A
+        read cannot rule that out, so repeat the write only if your application ignores duplicates. See
+        write-a-client.md.
         """
+        pause, deadline = POLL_INTERVAL, time.monotonic() + self.patience
+        while _is_overload(response := await self._request_trusted_service(method, path, **options)):
+            if time.monotonic() >= deadline:
+                raise Overloaded(f"{self.url} refused the request for {self.patience:g} s with 503 {OVERLOAD_CODE}.")
+            # The pause is random and grows, so that the clients together reduce their load.
+            await asyncio.sleep(random.uniform(pause / 2, pause))
+            pause = min(2 * pause, LONGEST_PAUSE)
+        return response
+
+    async def _request_trusted_service(self, method: str, path: str, **options: Any) -> httpx.Response:
         if self._drops_packets:
             await self._wait_until_reachable()
         problem: Exception | None = None
@@ -311,6 +330,16 @@ def _outcome(tx_id: str, status: str, writer: Service, reporter: Service) -> Out
         if _seqno(tx_id) >= reporter.first_seqno:
             return Outcome.INVALID
     return Outcome(status) if status in ("Committed", "Invalid") else None
+
+
+def _is_overload(response: httpx.Response) -> bool:
+    """Return whether CCF refused a request because of its pending transactions. Other 503s can follow a write."""
+    if response.status_code != httpx.codes.SERVICE_UNAVAILABLE:
+        return False
+    try:
+        return bool(response.json()["error"]["code"] == OVERLOAD_CODE)
+    except ValueError, KeyError, TypeError:
+        return False
 
 
 def _redirect(response: httpx.Response) -> httpx.URL | None:

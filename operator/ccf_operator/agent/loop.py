@@ -292,11 +292,18 @@ class Agent:
 
 
 def _reading_failure(observation: Observation, decision: Decision) -> str | None:
-    """Return why the agent cannot judge a service that responds, or None if it can."""
+    """Return why the agent cannot fully read a service that responds, or None if it can."""
     if observation.unprobed:
         return (
             f"The agent cannot tell whether an earlier service responds at {', '.join(observation.unprobed)}, because "
             "the proxy failed. Allow the address in the proxy. If it needs no proxy, add it to NO_PROXY."
+        )
+    seen = observation.witnessed
+    if seen is not None and not observation.is_lagging and not seen.is_governance_current:
+        return (
+            "The agent records commits, but the service refuses governance requests because it has too many pending "
+            "transactions. If the members have changed the rules or the shares since the agent's last read, the agent "
+            "would refuse a recovery. Ask the cluster administrator to reduce the load."
         )
     is_stuck = decision.verdict is Verdict.NOT_OPEN and observation.problem is not None
     if decision.verdict is not Verdict.UNREADABLE and not is_stuck:

@@ -20,6 +20,7 @@ from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.gov_api import GovernanceClient, GovernanceError, Member
 from ccf_operator.ccf.governance.parsing import parse_state_digest
 from ccf_operator.ccf.governance.transport import ProvenTransport
+from ccf_operator.ccf.overload import BRIEF
 from ccf_operator.ccf.pinned_tls import PeerIdentity, UnexpectedNodeId
 from ccf_operator.ccf.response_parsing import Unreadable
 from ccf_operator.ccf.states import VotingState
@@ -102,7 +103,7 @@ class OperatorMember:
             async with asyncio.timeout(SIGN_SECONDS), self._client(recipient) as client:
                 outcome = await self._send(client, member, message)
         except GovernanceError as error:
-            # A service without a primary rejects every message, so a 503 is not a refusal of this one.
+            # A service that is overloaded or has no primary rejects every message, so a 503 refuses no single one.
             if not error.may_have_been_applied and error.status != HTTPStatus.SERVICE_UNAVAILABLE:
                 self._refused = {message.token: str(error)}  # Only the refusal of the latest message is ever needed.
             raise NotSigned(error.answer if error.status != HTTPStatus.OK else str(error)) from error
@@ -116,9 +117,8 @@ class OperatorMember:
 
     def _client(self, to: Recipient) -> GovernanceClient:
         transport = ProvenTransport(PeerIdentity(to.node_id), SIGN_SECONDS)
-        return GovernanceClient(
-            names.authority(to.host, names.OPERATOR_PORT), to.service_certificate, transport=transport, now=self.clock
-        )
+        address = names.authority(to.host, names.OPERATOR_PORT)
+        return GovernanceClient(address, to.service_certificate, transport=transport, now=self.clock, patience=BRIEF)
 
     async def _send(self, client: GovernanceClient, member: Member, message: SignAsMember) -> str:
         now = int(self.clock())

@@ -16,6 +16,7 @@ import httpx
 from ccf_operator.ccf.dialing import SAMPLES, OtherPeer, Route, note_reached, routes_to
 from ccf_operator.ccf.governance.gov_api import GovernanceClient, GovernanceError
 from ccf_operator.ccf.governance.transport import ProvenTransport
+from ccf_operator.ccf.overload import BRIEF, Patience
 from ccf_operator.ccf.response_parsing import Unreadable
 from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.errors import AccessError, Incomplete, RolledBack, Unreachable, Untrusted
@@ -127,27 +128,31 @@ async def connect(
     timeout: float = TIMEOUT,  # noqa: ASYNC109
     avoid: str | None = None,
     route: Route | None = None,
+    patience: Patience = BRIEF,
 ) -> AsyncIterator[Connection]:
     """Find out which service responds at `url`. `timeout` limits each request of the connection, in seconds.
 
     If a node does not describe its service, another node is tried. Other nodes are preferred to the one with the ID
-    `avoid`. Raises BadInput, or the first Unreachable or Untrusted.
+    `avoid`. `patience` applies to each request that an overloaded node refuses. Raises BadInput, or the first
+    Unreachable or Untrusted.
     """
     url = parse_url(url)
-    connection = await _find_node(url, [route] if route else routes_to(url), timeout, avoid)
+    connection = await _find_node(url, [route] if route else routes_to(url), timeout, avoid, patience)
     note_reached(url, connection.route)
     async with connection.client:
         yield connection
 
 
-async def _find_node(url: str, routes: Iterable[Route], limit: float, avoid: str | None) -> Connection:
+async def _find_node(
+    url: str, routes: Iterable[Route], limit: float, avoid: str | None, patience: Patience
+) -> Connection:
     errors: list[AccessError] = []
     for route in routes:
         failed: list[str] = []
         while len(failed) < min(_MOST_FAILED_NODES, route.attempts):
             peers = Peers(failed, None if failed else avoid)
             try:
-                return await _identify(url, route, limit, peers)
+                return await _identify(url, route, limit, peers, patience)
             except (Unreachable, Untrusted) as error:
                 errors.append(error)
             except _NoOtherNode:
@@ -158,9 +163,9 @@ async def _find_node(url: str, routes: Iterable[Route], limit: float, avoid: str
     raise errors[0]
 
 
-async def _identify(url: str, route: Route, limit: float, peers: Peers) -> Connection:
+async def _identify(url: str, route: Route, limit: float, peers: Peers, patience: Patience) -> Connection:
     transport = ProvenTransport(peers, limit, lambda: peers.node_id in (peers.admitted or ()), route)
-    client = GovernanceClient(url.removeprefix("https://"), None, timeout=limit, transport=transport)
+    client = GovernanceClient(url.removeprefix("https://"), None, timeout=limit, transport=transport, patience=patience)
     async with AsyncExitStack() as on_failure:
         on_failure.push_async_exit(client)
         try:

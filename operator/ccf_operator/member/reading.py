@@ -161,7 +161,7 @@ async def witness(connection: Connection, last: Witnessed) -> Witnessed:
 
     The result is `last` itself if the node has committed nothing newer. Its TxID advances even if the node cannot
     produce a receipt, because an older TxID would hide a rollback. The next call then requests the receipt again.
-    Raises Lagging if the node is behind `last`.
+    The same holds for the governance if the node is overloaded. Raises Lagging if the node is behind `last`.
     """
     if connection.summary.identity.key != last.identity.key:
         raise Untrusted(f"the service at {connection.url} is not the witnessed service")
@@ -174,8 +174,8 @@ async def witness(connection: Connection, last: Witnessed) -> Witnessed:
                 raise Lagging(f"node {connection.node_id[:8]} has not committed transaction {last.tx_id}")
             found = replace(last, tx_id=commit, receipt=None, receipt_tx_id=None) if is_new else last
             # Governance is read after the commit, so any change that it misses also moves the commit.
-            if is_new or last.governance is None:
-                found = await _with_committed_governance(connection, found)
+            if not found.is_governance_current:
+                found = await _with_governance_unless_overloaded(connection, found)
             if found.receipt is not None:
                 return found
             proof = await latest_receipt(client, connection.summary, commit, wait=is_new)
@@ -188,6 +188,16 @@ async def _extends(connection: Connection, commit: TxID, known: TxID) -> bool:
     if status == TransactionStatus.INVALID:
         raise RolledBack(f"the service at {connection.url} reports the committed transaction {known} as Invalid")
     return status == TransactionStatus.COMMITTED and commit.seqno > known.seqno and commit.view >= known.view
+
+
+async def _with_governance_unless_overloaded(connection: Connection, last: Witnessed) -> Witnessed:
+    """Keep the earlier governance if the node refuses any part of the read. A first record needs the governance."""
+    try:
+        return replace(await _with_committed_governance(connection, last), governance_read_after=last.tx_id)
+    except GovernanceError as error:
+        if error.is_overload and last.governance is not None:
+            return last
+        raise
 
 
 async def _with_committed_governance(connection: Connection, last: Witnessed) -> Witnessed:

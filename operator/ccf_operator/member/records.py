@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from ccf_operator.attestation.evidence import Evidence
 from ccf_operator.ccf.governance.state import MemberState, ProposalState
@@ -59,6 +59,13 @@ class Witnessed:
     open_proposals: frozenset[str] = frozenset()
     receipt_tx_id: TxID | None = None
     encrypted_shares: frozenset[str] = frozenset()
+    governance_read_after: TxID | None = field(default=None, compare=False, repr=False)
+    """The value of `tx_id` at the last read of the governance. It is not stored, so a restart causes a new read."""
+
+    @property
+    def is_governance_current(self) -> bool:
+        """Whether the governance was read after the last commit. An overloaded service can prevent that."""
+        return self.governance is not None and self.governance_read_after == self.tx_id
 
 
 @dataclass(frozen=True)

@@ -15,7 +15,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import aclosing, suppress
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
-from functools import cached_property, lru_cache
+from functools import cached_property, lru_cache, partial
 from http import HTTPStatus
 from typing import Any, Self, cast
 from urllib.parse import urlencode
@@ -32,6 +32,7 @@ from ccf_operator.ccf.governance.cose import Value, protected_header
 from ccf_operator.ccf.governance.messages import Action, Message, Request
 from ccf_operator.ccf.governance.parsing import parse_proposal_reply
 from ccf_operator.ccf.http import answer_limit
+from ccf_operator.ccf.overload import NO_RETRY, Patience, is_overload, retry_overloaded
 from ccf_operator.ccf.response_parsing import Unreadable, parse_transaction_status
 from ccf_operator.ccf.states import TransactionStatus
 from ccf_operator.ccf.unusable_answer import UnusableAnswer
@@ -147,6 +148,11 @@ class GovernanceError(Exception):
         return self.status == HTTPStatus.NOT_FOUND and self.code not in (Refusal.FRONTEND_NOT_OPEN, _UNEXPLAINED)
 
     @property
+    def is_overload(self) -> bool:
+        """Whether the node has too many pending transactions. The request then had no effect."""
+        return is_overload(self.status, self.code)
+
+    @property
     def earliest_created_at(self) -> int | None:
         """The earliest `created_at` that CCF accepts, if it refused a proposal as too old (CCF facts §6.1)."""
         found = re.search(r" ([0-9]{10})$", self.message)
@@ -219,7 +225,8 @@ class GovernanceClient:
     (`ProvenTransport`), and its errors propagate. `trusted` can then be None.
 
     `now` returns the Unix time for the `created_at` of messages. By default, every request uses a new connection,
-    because CCF binds a connection to a view (CCF facts §1).
+    because CCF binds a connection to a view (CCF facts §1). `patience` limits how long each request is repeated while
+    the node is overloaded.
     """
 
     def __init__(
@@ -232,6 +239,7 @@ class GovernanceClient:
         poll_interval: float = 0.1,
         now: Callable[[], float] = time.time,
         transport: httpx.AsyncBaseTransport | None = None,
+        patience: Patience = NO_RETRY,
     ) -> None:
         # Requests go straight to the transport. `httpx.AsyncClient` would add cookies, redirects and authentication,
         # which cost CPU time although CCF needs none of them.
@@ -242,6 +250,7 @@ class GovernanceClient:
             self._extensions["sni_hostname"] = server_name
         self._poll_interval = poll_interval
         self._now = now
+        self._patience = patience
 
     async def __aenter__(self) -> Self:
         return self
@@ -326,6 +335,16 @@ class GovernanceClient:
     async def _ask(
         self, method: str, path: str, *, params: dict[str, str] | None = None, content: bytes | None = None
     ) -> Answer:
+        send = partial(self._ask_once, method, path, params, content)
+        outcome = await retry_overloaded(send, _is_overloaded, self._patience)
+        if isinstance(outcome, GovernanceError):
+            raise outcome
+        return outcome
+
+    async def _ask_once(
+        self, method: str, path: str, params: dict[str, str] | None, content: bytes | None
+    ) -> Answer | GovernanceError:
+        """Return the node's answer or its refusal. Raises GovernanceError if there is no usable response."""
         target, _, query = path.partition("?")
         request, query = f"{method} {target}", query if params is None else urlencode(params)
         url = _parse_url(f"{self._origin}/{target.lstrip('/')}{'?' if query else ''}{query}")
@@ -343,8 +362,12 @@ class GovernanceClient:
         except _NO_ANSWER as error:
             raise GovernanceError(request, 0, type(error).__name__, str(error) or "no answer") from error
         if not response.is_success:
-            raise _refusal(request, response.status_code, body)
+            return _refusal(request, response.status_code, body)
         return Answer(response.status_code, body, response.headers.get("x-ms-ccf-transaction-id"), content)
+
+
+def _is_overloaded(outcome: Answer | GovernanceError) -> bool:
+    return isinstance(outcome, GovernanceError) and outcome.is_overload
 
 
 def _verifying_transport(trusted: str | None) -> httpx.AsyncBaseTransport:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterable
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Protocol
 
 from ccf_operator.ccf import response_parsing
@@ -16,6 +17,7 @@ from ccf_operator.ccf.governance import parsing
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.ccf.governance.state import GovernanceState, MemberState, ProposalRow, ProposalState
 from ccf_operator.ccf.http import CONNECTION_FAILURES, NodeConnection, Response, why
+from ccf_operator.ccf.overload import BRIEF, is_overload_response, retry_overloaded
 from ccf_operator.ccf.pinned_tls import PeerIdentity, UnexpectedNodeId
 from ccf_operator.ccf.states import MemberStatus, ServiceState, VotingState
 from ccf_operator.ccf.unknown_values import first_unknown
@@ -117,12 +119,13 @@ async def _ask(
         with pool.connection(host, port, PeerIdentity(expected_node_id)) as connection:
             node = _Node(connection)
             async with asyncio.timeout(seconds):
-                async for partial in read(node):
-                    state = partial
+                async for so_far in read(node):
+                    state = so_far
     except (RequestFailed, response_parsing.Unreadable, TimeoutError, UnexpectedNodeId, *CONNECTION_FAILURES) as error:
         failure = node.failure(error, seconds)
         return replace(state, problem=str(failure), unusable=(failure, *state.unusable))
-    return state
+    # The status reports overload even if the retries got through.
+    return state if node.overload is None else replace(state, unusable=(node.overload, *state.unusable))
 
 
 async def _read_constitution(node: _Node) -> AsyncIterator[GovernanceState]:
@@ -172,6 +175,8 @@ class _Node:
     """
 
     connection: NodeConnection
+    overload: UnusableAnswer | None = None
+    """The last refusal because of overload, if there was one."""
     _endpoint: str = ""
     _status: int | None = None
 
@@ -190,13 +195,23 @@ class _Node:
             return error.answer
         if isinstance(error, response_parsing.Unreadable):
             return UnusableAnswer.unreadable(self._endpoint, self._status, error)
+        if isinstance(error, TimeoutError) and self.overload is not None:
+            return self.overload  # The retries used up the time.
         problem = f"no complete answer within {timeout:g} s" if isinstance(error, TimeoutError) else why(error)
         return UnusableAnswer.of(self._endpoint, None, problem)
 
     async def _ask(self, path: str, *usable: int) -> Response:
         self._endpoint, self._status = f"GET {path}", None
-        answer = await self.connection.get(f"{path}?api-version={GOVERNANCE_API}")
+        send = partial(self.connection.get, f"{path}?api-version={GOVERNANCE_API}")
+        answer = await retry_overloaded(send, self._note_overload, BRIEF)
         self._status = answer.status
         if answer.status not in usable:
             raise RequestFailed(UnusableAnswer.error(self._endpoint, answer.status, answer.text))
         return answer
+
+    def _note_overload(self, answer: Response) -> bool:
+        """Return whether the node refused the request because of overload, and remember such a refusal."""
+        is_refused = is_overload_response(answer.status, answer.text)
+        if is_refused:
+            self.overload = UnusableAnswer.error(self._endpoint, answer.status, answer.text)
+        return is_refused

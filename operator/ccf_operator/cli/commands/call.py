@@ -18,6 +18,7 @@ import httpx
 import typer
 
 from ccf_operator.ccf.governance.gov_api import GovernanceClient, NotCommitted
+from ccf_operator.ccf.overload import is_overload_response, retry_overloaded
 from ccf_operator.cli.arguments import saved_keys
 from ccf_operator.cli.arguments.options import Connectivity, checked_url, on_service
 from ccf_operator.cli.arguments.target import Target
@@ -34,6 +35,7 @@ from ccf_operator.cli.connections.user_requests import (
 )
 from ccf_operator.cli.display.terminal import error_console, escape_controls, warn
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.sessions import overload
 from ccf_operator.cli.sessions.knowledge import load_service_certificate
 from ccf_operator.cli.sessions.service import expected_service
 from ccf_operator.inputs import limits
@@ -41,6 +43,10 @@ from ccf_operator.inputs.user_text import BadInput, decode_text
 
 _TX_ID = "x-ms-ccf-transaction-id"
 _HEADER = re.compile(rb"(?!content-length:|transfer-encoding:)([\w!#$%&'*+.^`|~-]+):([\t -~\x80-\xff]*)", re.IGNORECASE)
+
+type _Send = Callable[[], Awaitable[tuple[str, httpx.Response]]]
+type _Reply = tuple[str, httpx.Response, bytes]
+"""The URL of the node that responded, its response, and the body."""
 
 RequestPath = Annotated[str, typer.Argument(metavar="PATH", help="Path and query, such as /app/journal?key=a.")]
 Method = Annotated[
@@ -56,7 +62,8 @@ Headers = Annotated[
 Anonymous = Annotated[bool, typer.Option("--anonymous", help="Do not present the saved user's certificate.")]
 Wait = Annotated[bool, typer.Option("--wait", help="Wait for the commit, and repeat a GET until its result is ready.")]
 Timeout = Annotated[
-    int, typer.Option(metavar="SECONDS", min=1, max=86400, help="Limit for each wait: opening, response and commit.")
+    int,
+    typer.Option(metavar="SECONDS", min=1, max=86400, help="Limit for each wait: opening, overload, response, commit."),
 ]
 Service = Annotated[
     Path | None,
@@ -103,7 +110,7 @@ async def call(
             fix = f"Add --known-service FILE. To get the certificate, run:\n  {target.command('cert')}"
             raise Failure(Exit.USAGE, "With --url, the plugin needs the service certificate.", fix)
         context.load_verify_locations(cadata=service)
-        url, response, body = await _send_until_answered(send, time.monotonic() + timeout, polls=wait and is_read)
+        url, response, body = await _send_until_answered(send, timeout, polls=wait and is_read)
         _print_body(body)
         _require_success(response)
         if is_read and response.status_code == httpx.codes.ACCEPTED:
@@ -145,17 +152,14 @@ def _content(value: str, what: str) -> bytes:
     return read_bytes(Path(value[1:]), what, limits.APPLICATION_BODY) if value.startswith("@") else os.fsencode(value)
 
 
-async def _send_until_answered(
-    send: Callable[[], Awaitable[tuple[str, httpx.Response]]], deadline: float, *, polls: bool
-) -> tuple[str, httpx.Response, bytes]:
+async def _send_until_answered(send: _Send, seconds: int, *, polls: bool) -> _Reply:
     """Send until the application is open. After the last recovery share, CCF first reads the private ledger.
 
     With `polls`, also repeat the request while CCF fetches a receipt or historical state.
     """
-    has_reported = False
+    has_reported, deadline = False, time.monotonic() + seconds
     while True:
-        url, response = await send()
-        body = b"".join(response.iter_raw())
+        url, response, body = await _send_until_admitted(send, seconds)
         if response.status_code == 404 and re.match(rb'\s*{\s*"error":\s*{\s*"code":\s*"FrontendNotOpen"', body):
             if time.monotonic() >= deadline:
                 raise Failure(Exit.NOT_NOW, "The service is not open.", "Retry after the members have opened it.")
@@ -167,6 +171,24 @@ async def _send_until_answered(
         elif time.monotonic() >= deadline:
             raise Failure(Exit.NOT_NOW, "The result is still not ready (202 Accepted).", "Retry, or raise --timeout.")
         await asyncio.sleep(1)
+
+
+async def _send_until_admitted(send: _Send, seconds: int) -> _Reply:
+    """Send until the service is not overloaded. Raises Failure if that takes too long."""
+
+    async def send_and_read() -> _Reply:
+        url, response = await send()
+        return url, response, b"".join(response.iter_raw())
+
+    reply = await retry_overloaded(send_and_read, _is_overloaded, overload.patience(seconds))
+    if _is_overloaded(reply):
+        raise overload.still_overloaded(seconds)
+    return reply
+
+
+def _is_overloaded(reply: _Reply) -> bool:
+    _, response, body = reply
+    return is_overload_response(response.status_code, body)
 
 
 def _print_body(body: bytes) -> None:

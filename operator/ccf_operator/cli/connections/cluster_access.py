@@ -28,7 +28,7 @@ from ccf_operator.cli.display.cluster_flags import with_flags
 from ccf_operator.cli.display.formatting import grouped
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import consortium, node_changes, proposal_check, share_report
-from ccf_operator.cli.sessions import own_nodes, service
+from ccf_operator.cli.sessions import overload, own_nodes, service
 from ccf_operator.cli.sessions.access import Access, NoLog
 from ccf_operator.cli.sessions.knowledge import NOTHING, Knowledge
 from ccf_operator.cli.sessions.member_checks import with_knowledge_checks
@@ -147,7 +147,7 @@ class ClusterAccess:
 
     @asynccontextmanager
     async def connected(self, service_key: str) -> AsyncIterator[Connection]:
-        async with connect(f"https://{self.address}", route=ONE_NODE) as connection:
+        async with connect(f"https://{self.address}", route=ONE_NODE, patience=overload.patience()) as connection:
             found = connection.summary
             if (found.node_id, found.identity.key) != (self.answers.node_id, service_key):
                 raise Untrusted(f"node {found.node_id[:8]} of service {found.identity.key[:8]} responded instead")
@@ -245,7 +245,7 @@ async def connect_session(
 
 def _client(address: str, expected: Expected, node_id: str) -> GovernanceClient:
     transport = ProvenTransport(EndorsedPeer(expected.certificate, node_id), REQUEST_TIMEOUT)
-    return GovernanceClient(address, expected.certificate, transport=transport)
+    return GovernanceClient(address, expected.certificate, transport=transport, patience=overload.patience())
 
 
 def choose_node(network: Network, node_answers: Mapping[str, NodeAnswers], node: str | None) -> Pod:

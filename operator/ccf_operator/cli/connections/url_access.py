@@ -24,6 +24,7 @@ from ccf_operator.cli.arguments.target import FIND_NODE_IDS, Target
 from ccf_operator.cli.display.formatting import grouped
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.proposal_check import foreign_node, opening_problem
+from ccf_operator.cli.sessions import overload
 from ccf_operator.cli.sessions.access import Access, NoLog
 from ccf_operator.cli.sessions.knowledge import NOTHING, Knowledge
 from ccf_operator.cli.sessions.member_checks import with_knowledge_checks
@@ -166,7 +167,7 @@ async def open_url_session(
     assert target.url is not None
     async with AsyncExitStack() as stack:
         try:
-            connection = await stack.enter_async_context(connect(target.url))
+            connection = await stack.enter_async_context(connect(target.url, patience=overload.patience()))
         except (Unreachable, Untrusted) as error:
             raise _connection_failure(target, error) from error
         await prefer_primary(connection)

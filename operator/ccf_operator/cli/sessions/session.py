@@ -24,6 +24,7 @@ from ccf_operator.ccf.response_parsing import Unreadable
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.sessions.access import Access
 from ccf_operator.cli.sessions.knowledge import NOTHING, Knowledge, can_be_accepted
+from ccf_operator.cli.sessions.overload import still_overloaded
 from ccf_operator.cli.sessions.service import Check, Expected, ServiceFinding
 from ccf_operator.member.connection import Unreachable, Untrusted
 from ccf_operator.member.findings import POLICY_CHECKS, CheckName
@@ -234,6 +235,8 @@ def _failure(error: GovernanceError, access: Access) -> Failure:
             "The node did not apply the message, because it is not the primary. The plugin does not follow redirects.",
             f"If the primary has just changed, run the command again. {access.node_advice}",
         )
+    if error.is_overload:
+        return still_overloaded()
     if error.status == 413:
         fix = "Make the proposal smaller, or raise spec.clientInterface.httpConfiguration.maxBodySize of the network."
         return Failure(Exit.REFUSED, f"CCF refused the request: {error}", fix)

@@ -89,6 +89,7 @@ class ObstacleReason(StrEnum):
     ENDPOINT_PATTERN_UNUSABLE = "EndpointPatternUnusable"
     ABORTED = "Aborted"
     REFUSED = "Refused"
+    OVERLOADED = "Overloaded"
     UNEXPECTED_ANSWER = "UnexpectedAnswer"
     TIMED_OUT = "TimedOut"
     NO_REPLY = "NoReply"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from ccf_operator.api.node_status import StopReason
 from histories.cloud.cloud_events import apply_cloud_events
+from histories.hangs.bursts import burst
 from histories.service.events import Event
 from histories.service.power_events import UNSYNCED
 from model.checks.hang_invariants import participants
@@ -156,6 +157,11 @@ def _crash_operator(history, pick, how):
     history.delays_pending_effects = how % 2 == 1
 
 
+def _burst(history, pick, how):
+    """Clients keep every node at its limit for up to five minutes. If `pick` is odd, one backup is half as fast."""
+    burst(history, seconds=WAIT * (1 + how % 5), has_slow_backup=pick % 2 == 1)
+
+
 SILENT = {
     "hang": _set("frozen"),
     "hang disk": _on_working_node(lambda history, pod: history.hang_disk(pod.name)),
@@ -186,6 +192,7 @@ _HANDLERS = {
     **HANGS,
     **_HARMLESS,
     "exit": _on_working_node(lambda history, pod: history.kill(pod.name)),
+    "burst": _burst,
     "hide": _set("mute"),
     "slow sync": _on_working_node(_delay_sync),
     "miss answer": _miss_answer,

@@ -111,6 +111,12 @@ def _overload(random: Random) -> list[tuple[str, ...]]:
     return [("write", "future proposals"), limit, (*limit, "write"), fault, ("run",), ending, ("run briefly",)]
 
 
+def _burst(random: Random) -> list[tuple[str, ...]]:
+    """Return a plot in which commits advance while most requests are refused, before and during a repair."""
+    fault = ("exit", "new image", "write", "crash operator", *HANGS)
+    return [("burst",), fault, ("burst",), ("burst", "exit", "end hangs", "run"), ("run briefly",)]
+
+
 def _interrupted_recovery(random: Random, nodes: int) -> list[tuple[str, ...]]:
     """Return a plot in which a recovery is aborted at any moment. The quorum loss is real, or wrongly declared."""
     moment, abort = ("pass", "passes", "run briefly", "until winner"), ("abort", "abort and resume", "abort and resume")
@@ -140,6 +146,8 @@ def script_of(seed: int) -> Script:
         plot = _stalled_joiners()
     if seed % 10 == 4:
         plot = _overload(random)
+    if seed % 20 == 6:
+        plot = _burst(random)
     if random.random() < 0.25:
         plot += [("run",), *_random_plot(random, setup.nodes)]
     for _ in range(random.randrange(4)):

@@ -21,6 +21,7 @@ from ccf_operator.domain.governance.certificates import expiring_certificates
 from ccf_operator.domain.governance.shares import update_shares
 from ccf_operator.domain.observation import MemberFiles, Observation
 from ccf_operator.domain.protection.unopened_service import were_members_asked
+from ccf_operator.domain.quorum.overload import has_commit_backlog
 from ccf_operator.domain.quorum.service import ServiceView, view_recorded_service
 from ccf_operator.domain.recovery.awaited_steps import AwaitedStep, awaited_step
 from ccf_operator.domain.recovery.recovered_network import recovering_view
@@ -74,7 +75,9 @@ def _service_with_members(context: ReadOnlyContext) -> ServiceView | None:
     # The renewal that the status suggests must respect the service's maximum validity.
     suggests_renewal = bool(expiring_certificates(context))
     is_needed = has_member or removes_failed_node or suggests_renewal or are_members_awaited(context.status, None)
-    return view_recorded_service(context) if is_needed else None
+    observed = view_recorded_service(context)
+    # Only a governance request shows whether the service refuses its clients, because `/node` is exempt.
+    return observed if is_needed or has_commit_backlog(context, observed) else None
 
 
 def _may_have_to_withdraw(context: ReadOnlyContext, awaits: AwaitedStep | None) -> bool:

@@ -13,6 +13,7 @@ from ccf_operator.api.node_status import Command
 from ccf_operator.api.obstacle_status import UnexpectedAnswer
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
+from ccf_operator.ccf.overload import is_overload
 from ccf_operator.ccf.states import LeadershipState, MembershipState, NodeStatus, ServiceState, StartupState
 from ccf_operator.ccf.unusable_answer import UnusableAnswer
 from ccf_operator.domain.context import ReadOnlyContext
@@ -39,6 +40,11 @@ def overdue_answers(status: NetworkStatus, now: datetime) -> list[UnexpectedAnsw
 def cannot_report_state(status: NetworkStatus, node: str) -> bool:
     """Return whether a node fails the most basic request, as it does with an endpoint pattern that does not compile."""
     return any(answer.node == node and answer.endpoint == "GET /node/state" for answer in status.unexpected_answers)
+
+
+def shows_overload(answer: UnusableAnswer) -> bool:
+    """Return whether an overloaded node refused a poll. The refusal of another request can be minutes old."""
+    return is_overload(answer.status, answer.code) and answer.endpoint.startswith("GET /gov/")
 
 
 def request_of(endpoint: str) -> NodeRequest | None:

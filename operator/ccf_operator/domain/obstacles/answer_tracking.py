@@ -6,8 +6,8 @@ obstacles. They are only informational, and no decision about nodes reads them.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from datetime import timedelta
+from collections.abc import Iterator, Sequence
+from datetime import datetime, timedelta
 
 from ccf_operator.api.obstacle_status import UnexpectedAnswer
 from ccf_operator.ccf.node_responses import NodeAnswers
@@ -18,8 +18,16 @@ from ccf_operator.domain.effects import NodeRequest
 from ccf_operator.domain.governance.members import governance_target
 from ccf_operator.domain.governance.proposals import next_signature_at
 from ccf_operator.domain.governance.snapshots import is_snapshot_wanted
-from ccf_operator.domain.nodes.unexpected_answers import as_unusable, is_expected, is_primary, request_of
+from ccf_operator.domain.nodes.unexpected_answers import (
+    as_unusable,
+    is_expected,
+    is_primary,
+    request_of,
+    shows_overload,
+)
 from ccf_operator.domain.observation import Observation
+from ccf_operator.domain.quorum.overload import has_commit_backlog
+from ccf_operator.domain.quorum.service import view_recorded_service
 
 KEPT_PER_NODE = 3
 """How many answers are kept for a node. A broken node fails on every endpoint, and the first few show the cause."""
@@ -42,9 +50,19 @@ def _answers_of_node(context: ReadOnlyContext, node: str) -> list[UnexpectedAnsw
     stops = record is not None and (record.stop is not None or record.ended is not None)
     if stops or pod is None or pod.deleting or answers.impostor or answers.silence is not None:
         return []  # Either nothing waits on this node, or `unresponsive` and the node's note report it.
-    before = {one.endpoint: one for one in context.status.unexpected_answers if one.node == node}
+    recorded = [one for one in context.status.unexpected_answers if one.node == node]
+    current = [*_polled(context, node, answers), *_requested(context, node, answers)]
+    # Overload is tracked apart, so that another error does not inherit its age.
+    return [*_overload(context, node, recorded, current), *_errors(context, node, recorded, current)][:KEPT_PER_NODE]
+
+
+def _errors(
+    context: ReadOnlyContext, node: str, recorded: Sequence[UnexpectedAnswer], current: Sequence[UnusableAnswer]
+) -> list[UnexpectedAnswer]:
+    answers = context.observation.answers[node]
+    before = {one.endpoint: one for one in recorded if not shows_overload(as_unusable(one))}
     found: dict[str, UnusableAnswer] = {}
-    for answer in (*_polled(context, node, answers), *_requested(context, node, answers)):
+    for answer in (one for one in current if not shows_overload(one)):
         found.setdefault(answer.endpoint, answer)
     for known in before.values():
         if _is_unconfirmed(context, known, answers):
@@ -52,13 +70,35 @@ def _answers_of_node(context: ReadOnlyContext, node: str) -> list[UnexpectedAnsw
     # All answers of a node share one start time, because a node that fails on different endpoints in turn is stuck too.
     since = min((one.since for one in before.values()), default=context.now)
     recorded_first = sorted(found.values(), key=lambda one: [*before, one.endpoint].index(one.endpoint))
-    return [
-        _unchanged(before.get(one.endpoint), one)
-        or UnexpectedAnswer(
-            node=node, endpoint=one.endpoint, status_code=one.status, code=one.code, message=one.message, since=since
-        )
-        for one in recorded_first[:KEPT_PER_NODE]
-    ]
+    return [_unchanged(before.get(one.endpoint), one) or _record(node, one, since) for one in recorded_first]
+
+
+def _overload(
+    context: ReadOnlyContext, node: str, recorded: Sequence[UnexpectedAnswer], current: Sequence[UnusableAnswer]
+) -> list[UnexpectedAnswer]:
+    """Return the node's first refusal because of overload, for as long as the overload lasts.
+
+    An overloaded node admits a few requests after each commit, so a poll that succeeds does not show that it is over.
+    """
+    known = next((one for one in recorded if shows_overload(as_unusable(one))), None)
+    if (refusal := next(filter(shows_overload, current), None)) is not None:
+        return [known or _record(node, refusal, context.now)]
+    if known is None:
+        return []
+    observed = view_recorded_service(context)
+    has_backlog = observed.primary == node and has_commit_backlog(context, observed)
+    return [known] if has_backlog or _is_unconfirmed(context, known, context.observation.answers[node]) else []
+
+
+def _record(node: str, answer: UnusableAnswer, since: datetime) -> UnexpectedAnswer:
+    return UnexpectedAnswer(
+        node=node,
+        endpoint=answer.endpoint,
+        status_code=answer.status,
+        code=answer.code,
+        message=answer.message,
+        since=since,
+    )
 
 
 def _unchanged(known: UnexpectedAnswer | None, answer: UnusableAnswer) -> UnexpectedAnswer | None:

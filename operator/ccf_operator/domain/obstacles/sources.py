@@ -27,15 +27,17 @@ from ccf_operator.domain.nodes.termination import (
     describe_injected_failure,
     failed_injected_container,
 )
-from ccf_operator.domain.nodes.unexpected_answers import as_unusable, overdue_answers, request_of
+from ccf_operator.domain.nodes.unexpected_answers import as_unusable, overdue_answers, request_of, shows_overload
 from ccf_operator.domain.nodes.unresponsive import REPORTED_AFTER
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.obstacles import kubernetes_events
 from ccf_operator.domain.obstacles.admission import slow_writes
 from ccf_operator.domain.obstacles.full_volumes import full_volumes
+from ccf_operator.domain.obstacles.overload import overloaded_primary
 from ccf_operator.domain.obstacles.services import may_be_missing, seconds_unready, service_problems
 from ccf_operator.domain.obstacles.unwritable_volumes import unwritable_volumes
 from ccf_operator.domain.pending_events import Event
+from ccf_operator.domain.quorum.overload import are_commits_advancing
 from ccf_operator.domain.refused_secrets import refused_for_archive, refused_for_nodes
 from ccf_operator.domain.volumes.attachment import other_hosts, takes_joiner
 from ccf_operator.model import names
@@ -338,6 +340,8 @@ def _unexpected_answers(context: ReadOnlyContext) -> Iterator[Obstacle]:
     """
     grouped: dict[tuple[str, ObstacleReason], list[UnexpectedAnswer]] = {}
     for one in overdue_answers(context.status, context.now):
+        if shows_overload(as_unusable(one)) and are_commits_advancing(context):
+            continue  # `overloaded_primary` reports it.
         reason = ObstacleReason.UNEXPECTED_ANSWER if request_of(one.endpoint) is None else ObstacleReason.REFUSED
         grouped.setdefault((one.node, reason), []).append(one)
     for (node, reason), answers in grouped.items():
@@ -451,6 +455,7 @@ _SOURCES = (
     _unreachable_stages,
     _services,
     _unexpected_answers,
+    overloaded_primary,
     full_volumes,
     unwritable_volumes,
     _other_user,

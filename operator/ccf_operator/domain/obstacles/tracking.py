@@ -48,9 +48,10 @@ def _identity(one: Obstacle) -> tuple[str, str, str]:
 
 
 def _rank(one: Obstacle) -> tuple[bool, bool, int, datetime, str, str]:
-    """The first obstacle gets the advice. Slow writes come last, because they alone block nothing.
+    """The first obstacle gets the advice. Slow writes and overload come last, because they only delay work.
 
     A full volume that cannot expand comes first, because the refusal of its expansion is only a symptom.
     """
-    is_slow, may_expand = one.reason == ObstacleReason.SLOW_WRITES, one.expansion is not ExpansionState.NOT_ALLOWED
+    is_slow = one.reason in (ObstacleReason.SLOW_WRITES, ObstacleReason.OVERLOADED)
+    may_expand = one.expansion is not ExpansionState.NOT_ALLOWED
     return is_slow, may_expand, _ORDER.index(one.source), one.since, one.object, one.reason

@@ -536,6 +536,14 @@ ADVICE: tuple[Advice, ...] = (
     ),
     Advice(
         _CCF,
+        ObstacleReason.OVERLOADED,
+        "For more than a minute, clients have written faster than the service can commit, so CCF refuses requests with "
+        "503 `TooManyPendingTransactions`. Commits still advance.",
+        "Reduce the rate of writes, or move the nodes to faster disks. Do not restart a node, because the others have "
+        "the same limit. For the steps, see docs/runbooks/clients-failing.md.",
+    ),
+    Advice(
+        _CCF,
         ObstacleReason.UNEXPECTED_ANSWER,
         "For more than a minute, a CCF node has returned an error, an unreadable response or an unknown value. "
         "`status.unexpectedAnswers` has the endpoint and CCF's status code and message.",

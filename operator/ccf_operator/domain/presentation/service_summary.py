@@ -14,7 +14,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.abandoned_rows import rows_for_members
 from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.membership.trust_objections import trust_objection
-from ccf_operator.domain.nodes.unexpected_answers import overdue_answers
+from ccf_operator.domain.nodes.unexpected_answers import as_unusable, overdue_answers, shows_overload
 from ccf_operator.domain.nodes.unreported import describe_excluded, excluded_from_service
 from ccf_operator.domain.obstacles.tracking import obstacles_of
 from ccf_operator.domain.presentation import offers
@@ -225,8 +225,12 @@ def _ask_members(context: ReadOnlyContext, membership: MembershipChanges) -> Mes
 
 
 def _are_proposals_unreadable(context: ReadOnlyContext) -> bool:
-    """Return whether the governance state has been unreadable for long. The operator member then proposes nothing."""
-    endpoints = (answer.endpoint for answer in overdue_answers(context.status, context.now))
+    """Return whether the governance state has been unreadable for long. The operator member then proposes nothing.
+
+    Overload does not count, because the operator retries, and CCF would refuse the members too.
+    """
+    answers = map(as_unusable, overdue_answers(context.status, context.now))
+    endpoints = (answer.endpoint for answer in answers if not shows_overload(answer))
     return context.observation.open_proposals is None and any(it.startswith("GET /gov/") for it in endpoints)
 
 

@@ -30,7 +30,7 @@ _OWN_INTERFACES = ("operator", "join")
 
 def reported_stall(status: NetworkStatus) -> Reason | None:
     """Return why a service with a quorum has failed its clients for a minute, or None."""
-    if not _is_open(status) or status.quorum.verdict not in (Verdict.HEALTHY, Verdict.DEGRADED):
+    if not is_open(status) or status.quorum.verdict not in (Verdict.HEALTHY, Verdict.DEGRADED):
         return None
     # This comes first, because clients that wait for commits can also use up the connections.
     if status.commit_stall is not None and status.commit_stall.confirmed:
@@ -66,7 +66,7 @@ def updated_commit_stall(context: ReadOnlyContext, observed: ServiceView) -> Com
     """
     stall, mark = context.status.commit_stall, context.status.high_water_mark
     leader, commit = observed.leader, observed.commit()
-    if not _is_open(context.status) or mark is None:
+    if not is_open(context.status) or mark is None:
         return None
     if (alone := sole_voter(context.status)) is not None and may_respond_with_hung_disk(alone):
         if is_sync_stuck(context, alone):
@@ -94,7 +94,7 @@ def _is_sync_report_awaited(context: ReadOnlyContext, record: NodeRecord) -> boo
 
 def updated_connection_stall(context: ReadOnlyContext, observed: ServiceView) -> ConnectionStall | None:
     """Return the record of an interface that is full on every serving node, or None if there is none."""
-    if not _is_open(context.status):
+    if not is_open(context.status):
         return None
     stall = _uninterrupted(context, observed)
     if observed.leader is None:
@@ -141,7 +141,8 @@ def _seen_again[StallT: Stall](stall: StallT, now: datetime) -> StallT:
     return stall.model_copy(update={"since": since, "confirmed": stall.confirmed or now - since >= CONFIRMED_AFTER})
 
 
-def _is_open(status: NetworkStatus) -> bool:
+def is_open(status: NetworkStatus) -> bool:
+    """Return whether this site runs the open service, and no recovery is in progress."""
     is_recovering = status.attempt is not None or status.start is not None
     is_passive = status.is_standby or status.is_superseded
     return status.service.opened_at is not None and not is_recovering and not is_passive

@@ -1,4 +1,4 @@
-"""The second joiner of a recovery is trusted, but the operator never reaches it."""
+"""The operator never reaches the second joiner of a recovery, which is trusted or never arrives."""
 
 from __future__ import annotations
 
@@ -47,6 +47,22 @@ def test_joiner_that_is_never_reached_costs_no_attempt(network, setting, operato
     assert [(past["number"], past["result"]) for past in status["history"]] == [(attempt["number"], "Succeeded")]
     assert "exposedTo" not in status["service"]
     setting.faults.heal_partitions()
+    assert bank.missing() == []
+
+
+def test_majority_waits_only_a_minute_for_a_joiner_that_never_arrives(network, setting):
+    bank = network(spec={"command": command_with_prelude(setting, JOINERS_OF_A_RECOVERY_WAIT)}).open()
+    bank.write()
+    bank.kill(*bank.trusted())
+    bank.wait_for_winner()
+    first, second = eventually("both joiners wait at the gate", lambda: _gated_joiners(bank), within=120)
+    _release(bank, first)
+    bank.wait_for("the first joiner has caught up", lambda _: bank.record(first).get("joinedAt"))
+
+    bank.wait_for_phase("AwaitingMembers", within=90)
+    assert "joinedAt" not in bank.record(second)
+    bank.accept_recovery()
+    bank.wait_for("the service opens", lambda status: status["recoveries"] == 1)
     assert bank.missing() == []
 
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import re
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -14,6 +15,7 @@ from pathlib import Path
 import pytest
 
 from ccf_operator.ccf.governance.actions import add_virtual_host_data
+from ccf_operator.ccf.joiner_log import last_join_error
 from contract.proxies import serve
 from contract.real_nodes import EXECUTABLE, RealSandbox
 from contract.sandbox import RunningNode, Sandbox, until
@@ -62,6 +64,8 @@ async def test_joiner_keeps_asking_a_proxy_that_refuses_it(newest: Sandbox, vari
         asked = {await requests.get() for _ in range(3)}
     assert asked == {f"CONNECT {service.node.address('primary')} HTTP/1.1".encode()}
     assert await joiner.status("/node/ready/gov") == 503
+    if EXECUTABLE:  # The simulator's errors are not those of libcurl.
+        assert re.fullmatch(r"[A-Z].+ \(\d+\)", last_join_error((joiner.directory / "log").read_text()) or "")
 
 
 @pytest.mark.parametrize(

@@ -238,7 +238,7 @@ async def test_a_joiner_that_cannot_reach_its_target_is_named_with_the_fix(world
     step = failed_step(await run_drill(Exit.CHECK_FAILED, nodes=2))
 
     assert step["id"] == "open"
-    assert "has not received its join request" in step["message"]
+    assert "has not received the join request" in step["message"]
     assert "The step timed out" not in step["message"]
     assert "NetworkPolicies" in step["fix"]
     await until_nothing_is_left(kubectl)

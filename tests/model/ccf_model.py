@@ -152,6 +152,8 @@ class Process:
     """The response delay in seconds."""
     gets: int = 10**6
     """The maximum number of entries that it receives."""
+    never_arrives: bool = False
+    """Whether its join requests are lost, although the operator reaches it."""
     side: int = 0
     commit: int = 0
     view: int = 0
@@ -313,6 +315,8 @@ class Ccf:
         self.rows_gone: set[str] = set()
         self.next_joiners_get: list[int] = []
         """The maximum number of entries that each of the next joiners receives."""
+        self.next_joiners_arrive: list[bool] = []
+        """Whether the requests of each of the next joiners reach their target."""
         self.always_reports_state = False
         """Whether nodes answer `/node/state` before they are in a service, as releases before 7.0.11 do."""
         self.replays_slowly = False
@@ -344,6 +348,8 @@ class Ccf:
         process = Process(pod, [], disk, target=target, certificate=certificate, version=self.version)
         if self.next_joiners_get:
             process.gets = self.next_joiners_get.pop(0)
+        if self.next_joiners_arrive:
+            process.never_arrives = not self.next_joiners_arrive.pop(0)
         self.processes[pod] = process
         return process
 
@@ -391,7 +397,7 @@ class Ccf:
             if process.runs and process.log:
                 self._maybe_elect(process)
         for process in list(self.processes.values()):
-            if process.runs and not process.log and process.joined is None:
+            if process.runs and not process.log and process.joined is None and not process.never_arrives:
                 self._ask_to_join(process)
         for process in list(self.processes.values()):
             if process.reading and process.runs:

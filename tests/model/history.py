@@ -870,8 +870,9 @@ class History:
             process.has_too_many_uncommitted = process.has_write_backlog = False
             process.answers_after = 0.0
             process.side = 0
-            process.gets = 10**6
+            process.gets, process.never_arrives = 10**6, False
         self.ccf.next_joiners_get.clear()
+        self.ccf.next_joiners_arrive.clear()
         for volume in self.cluster.claims:
             self.cluster.drain(volume)
             self.cluster.thaw_disk(volume)

@@ -1,4 +1,4 @@
-"""A model of the logs from which the operator learns the IDs of joiners that it has not reached."""
+"""A model of the logs from which the operator learns the IDs and the errors of joiners."""
 
 from __future__ import annotations
 
@@ -6,9 +6,12 @@ from dataclasses import dataclass, field
 
 from ccf_operator.api.ccf_settings import LogLevel
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.membership.known_to_primary import unregistered_joiners
 from ccf_operator.domain.nodes.unidentified_joiners import joiners_to_read
 from ccf_operator.domain.observation import Observation, ProbeOutput
 from model.kubernetes_model import Kubernetes, Pod
+
+TIMED_OUT = "Timeout was reached (28)"
 
 
 @dataclass
@@ -23,7 +26,13 @@ class JoinerLogs:
         wanted = {record.name for record in joiners_to_read(ReadOnlyContext(observation, observation.status))}
         finished, self.requested = wanted & self.requested, wanted
         pods = (cluster.pods[name] for name in finished if name in cluster.pods)
-        return {pod.uid: self._read(cluster, pod, observation.spec.log_level) for pod in pods}
+        starts = {pod.uid: self._read(cluster, pod, observation.spec.log_level) for pod in pods}
+        return self._ends(cluster, observation) | starts
+
+    def _ends(self, cluster: Kubernetes, observation: Observation) -> dict[str, ProbeOutput]:
+        stuck = (cluster.pods.get(one.name) for one in unregistered_joiners(observation.status.nodes, observation.now))
+        failing = (pod for pod in stuck if pod is not None and pod.process is not None and pod.process.never_arrives)
+        return {pod.uid: ProbeOutput(join_error=TIMED_OUT) for pod in failing if self.are_readable}
 
     def _read(self, cluster: Kubernetes, pod: Pod, level: LogLevel) -> ProbeOutput:
         machine = cluster.machines.get(pod.machine)

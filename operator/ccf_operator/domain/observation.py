@@ -110,6 +110,8 @@ class ProbeOutput:
     problem: str = ""
     task_failure: str | None = None
     """Why a node aborted, if the end of its log was read instead of the start, and has the cause."""
+    join_error: str | None = None
+    """Why a stuck joiner's last request failed, if the end of its log was read and says so."""
 
 
 @dataclass(frozen=True)

@@ -34,6 +34,13 @@ MUTATIONS = (
         _late_joiners("test_members_are_asked_while_a_trusted_joiner_is_behind", kind=History),
     ),
     Mutation(
+        11,
+        "a spec change replaces a joiner that does not answer, and may be trusted",
+        "domain.membership.known_to_primary.has_never_arrived",
+        lambda *_: True,
+        _late_joiners("test_stuck_joiner_stays_without_that_evidence", doubt="no answer"),
+    ),
+    Mutation(
         46,
         "the trusted nodes are not checked",
         "domain.membership.unknown_nodes.updated_unknown_nodes",
@@ -91,6 +98,17 @@ MUTATIONS = (
             "histories.service.test_lone_winner",
             "test_members_are_not_asked_between_two_joiners_whose_disks_do_not_attach",
             {},
+        ),
+    ),
+    Mutation(
+        48,
+        "the winner opens alone while a new host pulls the image",
+        "domain.recovery.lone_winner.is_pulling",
+        return_false,
+        UnitTest(
+            "histories.service.test_lone_winner",
+            "test_members_are_asked_only_after_a_new_host_has_pulled_the_image",
+            {"kind": History, "seconds": 90},
         ),
     ),
 )

@@ -12,6 +12,7 @@ from ccf_operator.api.node_status import PodState
 from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.status import Counters
 from ccf_operator.domain import effects as fx
+from histories.service.joiner_events import ARRIVALS
 from histories.service.late_votes import late_vote
 from histories.service.load_events import LOAD
 from histories.service.platform_events import PLATFORM
@@ -402,5 +403,5 @@ def event_sequence(*steps: str | tuple[str, int, int]) -> list[Event]:
 def apply_events(history: History, sequence: list[Event]) -> None:
     """Apply the events in order, and check the invariants after each."""
     for event in sequence:
-        (EVENT_HANDLERS | POWER | LOAD)[event.kind](history, event.pick, event.how)
+        (EVENT_HANDLERS | POWER | LOAD | ARRIVALS)[event.kind](history, event.pick, event.how)
         history.check()

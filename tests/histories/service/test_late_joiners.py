@@ -2,9 +2,19 @@
 
 from __future__ import annotations
 
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
 from ccf_operator.api.node_status import Command
-from histories.service.test_lone_winner import BOTH, joined, wait, with_candidates
-from model.steps.scenarios import heal_and_assert_healthy, is_awaiting_members, reconcile_until
+from histories.search import SEARCH
+from histories.service.events import apply_events, event_sequence, events
+from histories.service.joiner_events import ARRIVALS
+from histories.service.test_lone_winner import BOTH, joined, set_nodes, wait, with_candidates
+from model.governed import GovernedHistory
+from model.history import History
+from model.joiner_logs import TIMED_OUT
+from model.steps.scenarios import heal_and_assert_healthy, is_awaiting_members, kill, opened, reconcile_until
 
 EVERYTHING = 10**6
 
@@ -50,4 +60,104 @@ def test_recovery_finishes_if_that_joiner_dies_after_the_acceptance(kind):
         history.submit_shares()
         history.pass_time(20)
     assert history.status.attempt is None, f"{history.status.message}\n{history.status.next_step}"
+    heal_and_assert_healthy(history)
+
+
+def test_majority_waits_one_minute_for_a_joiner_that_never_arrives():
+    history = with_candidates()
+    history.ccf.next_joiners_arrive = [True, False]
+    reconcile_until(history, lambda: joined(history) == 2)
+    wait(history, 45)
+    assert not is_awaiting_members(history)
+    wait(history, 30)
+    assert (is_awaiting_members(history), joined(history)) == (True, 2)
+    heal_and_assert_healthy(history)
+
+
+def in_recovery():
+    return with_candidates()
+
+
+def in_new_service():
+    return History()
+
+
+def in_open_service():
+    history = opened(1)
+    set_nodes(history, 3)
+    return history
+
+
+def watch(history, seconds):
+    for _ in range(seconds // 10):
+        history.settle()
+        history.pass_time(10)
+    history.settle()
+
+
+def with_stuck_joiners(begin):
+    """Return the history once the status reports two joiners that never arrive, and their names."""
+    history = begin()
+    history.ccf.next_joiners_arrive = [False, False]
+    watch(history, 30)
+    return history, {record.name for record in joiners(history) if record.unregistered_since is not None}
+
+
+@pytest.mark.parametrize("begin", [in_recovery, in_new_service, in_open_service])
+def test_status_quotes_the_error_once_and_its_command_replaces_the_joiners(begin, wording):
+    history, stuck = with_stuck_joiners(begin)
+    assert (len(stuck), history.status.message.count(TIMED_OUT)) == (2, 1)
+    assert f"{history.status.message}\n{history.status.next_step}" == wording
+    history.delete_pods_as_advised()
+    watch(history, 30)
+    assert [record.unregistered_since for record in joiners(history)] == [None, None]
+    assert stuck.isdisjoint(record.name for record in joiners(history))
+    heal_and_assert_healthy(history)
+
+
+@pytest.mark.parametrize("begin", [in_new_service, in_open_service])
+def test_spec_change_replaces_joiners_that_have_not_arrived_for_a_minute(begin):
+    history, stuck = with_stuck_joiners(begin)
+    history.request_memory("600Mi")
+    since = min(record.unregistered_since for record in joiners(history))
+    while not stuck.isdisjoint(record.name for record in joiners(history)):
+        assert (history.now - since).total_seconds() < 70
+        history.pass_time(1)
+        history.reconcile()
+    assert (history.now - since).total_seconds() >= 60
+    assert history.status.join_failures is None
+    heal_and_assert_healthy(history)
+
+
+@pytest.mark.parametrize("doubt", ["same spec", "no answer", "listed by the primary", "no primary"])
+def test_stuck_joiner_stays_without_that_evidence(doubt):
+    history, stuck = with_stuck_joiners(in_open_service)
+    for name, process in history.ccf.processes.items():
+        process.mute = doubt == ("no answer" if name in stuck else "no primary")
+        process.never_arrives &= doubt != "listed by the primary"
+    if doubt != "same spec":
+        history.request_memory("600Mi")
+    watch(history, 90)
+    assert stuck <= {record.name for record in joiners(history)}
+
+
+@SEARCH
+@given(
+    kind=st.sampled_from([History, GovernedHistory]),
+    nodes=st.sampled_from([3, 3, 5]),
+    arriving=st.integers(0, 6),
+    victims=st.integers(1, 5),
+    sequence=events(
+        *ARRIVALS, "wait for joiners", "passes", "kill", "delete", "mute", "accept", "shares", "trust", most=25
+    ),
+)
+def test_network_recovers_although_joiners_never_arrive(kind, nodes, arriving, victims, sequence):
+    history = kind(nodes, storage={"durability": "Synchronous"})
+    history.settle()
+    history.open()
+    history.settle()
+    history.write()
+    apply_events(history, event_sequence(("joiners never arrive", 0, arriving)))
+    kill(history, *(pod.name for pod in history.processes()[:victims]))
+    apply_events(history, sequence)
     heal_and_assert_healthy(history)

@@ -137,3 +137,36 @@ def test_joiner_with_another_problem_keeps_its_time_limit():
     history = stuck_in(PodState.PULLING)
     wait(history, JOINER_WAIT_LIMIT.total_seconds() + 30)
     assert (is_awaiting_members(history), joined(history)) == (True, 1)
+
+
+@BOTH
+@pytest.mark.parametrize("seconds", [90, 700], ids=["slow pull", "each joiner is replaced during its pull"])
+def test_members_are_asked_only_after_a_new_host_has_pulled_the_image(kind, seconds):
+    history = without_hosts(kind)
+    wait(history, 200)
+    history.cluster.sticks = [PodState.STAGED] * 100  # The kubelet pulls the CCF image, and reports no error.
+    for pod in (pod for pod in history.cluster.pods.values() if pod.machine is None):
+        pod.stuck = PodState.STAGED
+    cordon(history, False)
+    wait(history, seconds)
+    assert not is_awaiting_members(history)
+    history.cluster.sticks = []
+    for pod in history.cluster.pods.values():
+        pod.stuck = None
+    wait(history, 200)
+    assert (is_awaiting_members(history), joined(history) > 1) == (True, True)
+
+
+def test_status_says_that_the_joiners_pull_an_image(wording):
+    history = stuck_in(PodState.STAGED)
+    wait(history, JOINER_WAIT_LIMIT.total_seconds() + 10)
+    history.settle()
+    assert "image" in history.status.message
+    assert f"{history.status.message}\n{history.status.next_step}" == wording
+
+
+def test_majority_waits_only_a_minute_for_a_pull():
+    history = with_candidates()
+    history.cluster.sticks = [PodState.STAGED]
+    wait(history, JOINER_WAIT_LIMIT.total_seconds() + 50)
+    assert (is_awaiting_members(history), joined(history)) == (True, 2)

@@ -10,6 +10,7 @@ from ccf_operator.kube.errors import Forbidden
 from ccf_operator.model import labels
 from support.domain.given import UID, ended_container, pod
 from unit.ccf.log_ends import NO_SPACE, in_json, log_of_busy_primary, recorded, reported
+from unit.ccf.test_joiner_log import REFUSED, text, transient
 
 
 class ReaderHarness:
@@ -82,6 +83,14 @@ async def test_log_of_a_stuck_joiner_is_read_again_while_it_runs() -> None:
         world.now = now
         assert list(await world.said(joiner, stuck=("p",))) == [joiner.uid]
     assert world.asked == ["p", "p"]
+
+
+async def test_last_error_of_a_stuck_joiner_is_read_from_the_end_of_its_log() -> None:
+    world, joiner = ReaderHarness(), probe(ContainerView(running=True), labels.Role.NODE)
+    world.text = text(transient("Timeout was reached (28)")) * 2000 + text(transient(REFUSED))
+    assert await world.said(joiner, stuck=("p",)) == {joiner.uid: ProbeOutput(join_error=REFUSED)}
+    both = await world.said(joiner, stuck=("p",), maybe_refused=("p",))
+    assert both == {joiner.uid: ProbeOutput(world.text[:65_536], join_error=REFUSED)}
 
 
 async def test_failed_log_read_is_retried_after_a_delay() -> None:

@@ -1,4 +1,4 @@
-"""The observer reads the log of a running joiner only if SEV-SNP could be why it has not registered."""
+"""The observer reads the end of an unregistered joiner's log, and the start only if SEV-SNP could be the cause."""
 
 from __future__ import annotations
 
@@ -27,9 +27,9 @@ class GatewayWithLogs(Gateway):
 
 
 @pytest.mark.parametrize(
-    ("attestation", "since", "logs"), [(SNP, at(0), ["the log"]), (SNP, None, []), ({}, at(0), [])]
+    ("attestation", "since", "logs"), [(SNP, at(0), ["the log"]), (SNP, None, []), ({}, at(0), [None])]
 )
-async def test_only_the_log_of_an_unregistered_snp_joiner_is_observed(attestation, since, logs):
+async def test_only_the_start_of_the_log_of_an_unregistered_snp_joiner_is_observed(attestation, since, logs):
     gateway, of = GatewayWithLogs(ApiServer()), context(status(), spec=spec(attestation=attestation))
     node = new_node(of, volume("v-a"), Command.JOIN, of.spec)
     node.join_address, node.service_certificate, node.unregistered_since = "127.0.0.1:8080", "PEM", since

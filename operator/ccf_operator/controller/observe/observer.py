@@ -344,12 +344,13 @@ class Observer:
 
     def _logs(self, observation: Observation) -> Mapping[str, ProbeOutput]:
         status = observation.status
-        maybe_refused = [] if is_virtual(observation.spec) else unregistered_joiners(status.nodes, observation.now)
+        stuck_joiners = [record.name for record in unregistered_joiners(status.nodes, observation.now)]
         return self._probe_reader.latest(
             observation.namespace,
             observation.pods.values(),
             observation.uid,
-            stuck=[record.name for record in maybe_refused],
+            stuck=stuck_joiners,
+            maybe_refused=[] if is_virtual(observation.spec) else stuck_joiners,
             unidentified=[record.name for record in joiners_to_read(ReadOnlyContext(observation, status))],
         )
 

@@ -17,7 +17,7 @@ from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.failure_log import is_certificate_rejected, refused_attestation
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.membership.known_to_primary import is_rolled_back
+from ccf_operator.domain.membership.known_to_primary import has_never_arrived, is_rolled_back
 from ccf_operator.domain.membership.trust_objections import is_target_gone
 from ccf_operator.domain.nodes.active_writers import found_active_writer
 from ccf_operator.domain.nodes.futile_starts import why_start_is_futile
@@ -108,6 +108,8 @@ class JoinerState(Enum):
     """The joiner waits for a DNS record under a suffix that the spec no longer has. The record may never appear."""
     HELD_AND_OUTDATED = auto()
     """A rollout holds the joiner back because its pod is Pending or it fails requests, and the spec has changed."""
+    UNREGISTERED_AND_OUTDATED = auto()
+    """The joiner runs, but its request has not arrived for a minute, and the spec has changed."""
     OUTDATED = auto()
     """The joiner has not started, and it no longer matches the spec."""
     RUNNING = auto()
@@ -184,6 +186,7 @@ CONSEQUENCES: Mapping[JoinerState, Consequence] = {
     JoinerState.POD_OVER: Consequence(StopReason.POD_OVER, "{why}"),
     JoinerState.WRONG_SUFFIX: Consequence(StopReason.NOT_NEEDED),
     JoinerState.HELD_AND_OUTDATED: Consequence(StopReason.NOT_NEEDED),
+    JoinerState.UNREGISTERED_AND_OUTDATED: Consequence(StopReason.NOT_NEEDED),
     JoinerState.OUTDATED: Consequence(StopReason.REPLACED, stop_without_primary=StopReason.REPLACED),
     JoinerState.RUNNING: _NO_ACTION,
     JoinerState.HOST_GIVEN_UP: Consequence(StopReason.REPLACED),
@@ -233,6 +236,8 @@ def judge_joiner(
             return JoinerState.WRONG_SUFFIX, ""
         if _is_held_and_outdated(context, record):
             return JoinerState.HELD_AND_OUTDATED, ""
+        if has_never_arrived(context, observed, record) and _has_spec_changed(context, record):
+            return JoinerState.UNREGISTERED_AND_OUTDATED, "Its join request has not arrived, and the spec has changed."
     elif not _is_seen_waiting(context, record):
         return JoinerState.RUNNING, ""
     elif _has_target_ended(context.status, record):
@@ -347,6 +352,11 @@ def _is_held_and_outdated(context: ReadOnlyContext, record: NodeRecord) -> bool:
     is_faulty = runs_in_pending_pod(context, record) or cannot_report_state(context.status, record.name)
     is_held = before is not None and record.node_id in before.waiting and is_faulty
     return is_held and not matches_wanted_spec(context, record)
+
+
+def _has_spec_changed(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Without a digest, the joiner's spec is unknown. An upgrade of the operator must not replace it."""
+    return record.spec_digest is not None and not matches_wanted_spec(context, record)
 
 
 def _judge_overdue(context: ReadOnlyContext, record: NodeRecord) -> JoinerState:

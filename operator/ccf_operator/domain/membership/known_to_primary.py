@@ -25,6 +25,7 @@ from ccf_operator.domain.nodes.unreported import unreported_state
 from ccf_operator.domain.observation import Observation, PodView, Resolution
 from ccf_operator.domain.quorum.node_verdict import follows_primary, has_failed, is_working
 from ccf_operator.domain.quorum.service import ServiceView
+from ccf_operator.domain.sentences import join_sentences
 
 ROLLED_BACK_AFTER = timedelta(seconds=30)
 """How long a joiner must continuously appear rolled back.
@@ -37,6 +38,14 @@ STARTS_WITHIN = timedelta(seconds=10)
 """How long a joiner may take to send its join request before the operator records the delay."""
 REPORTED_AFTER = timedelta(seconds=20)
 """How long after recording the delay the operator reports it."""
+REPLACEABLE_AFTER = timedelta(minutes=1)
+"""How long after recording the delay a change of the spec replaces the joiner."""
+
+_UNRESOLVED = {
+    Resolution.UNKNOWN: "The target's host name does not resolve.",
+    Resolution.NO_ANSWER: "DNS does not answer queries for the target's host name.",
+    Resolution.NO_IPV4: "The target's host name has no IPv4 address, and CCF connects over IPv4 only.",
+}
 
 
 def following_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[NodeRecord]:
@@ -128,6 +137,15 @@ def unregistered_since(context: ReadOnlyContext, observed: ServiceView, record: 
     return record.unregistered_since or (context.now if has_had_time else None)
 
 
+def has_never_arrived(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> bool:
+    """Return whether a joiner has answered for a minute that it has not joined, and the primary does not list it.
+
+    Silence proves nothing, because a joiner that loads a snapshot may already be trusted.
+    """
+    since = unregistered_since(context, observed, record)
+    return since is not None and context.now - since >= REPLACEABLE_AFTER
+
+
 def _has_no_row(leader: NodeAnswers, record: NodeRecord) -> bool:
     """Return whether the primary has returned a node list that includes itself but not this node."""
     rows = leader.node_table
@@ -155,28 +173,37 @@ def log_with_refused_tcb(observation: Observation, record: NodeRecord) -> str | 
     return log.text if log is not None and is_tcb_refused(log.text or "") else None
 
 
-def describe_unregistered(observation: Observation, record: NodeRecord) -> str:
-    """Describe a running joiner whose join request has not arrived, and the likely cause."""
+def describe_unregistered(observation: Observation, *records: NodeRecord) -> str:
+    """Describe running joiners whose join requests have not arrived. Those with the same cause share a description."""
+    names_by_cause = dict[str, list[str]]()
+    for record in records:
+        names_by_cause.setdefault(why_unregistered(observation, record), []).append(record.name)
+    return join_sentences(
+        *(
+            f"{'Node' if len(names) == 1 else 'Nodes'} {', '.join(names)} cannot join. {cause}"
+            for cause, names in names_by_cause.items()
+        )
+    )
+
+
+def why_unregistered(observation: Observation, record: NodeRecord) -> str:
+    """Return what was observed about a missing join request. The text names no joiner, so that several share it."""
     if log_with_refused_tcb(observation, record) is not None:
-        return f"Node {record.name} cannot join, because the join policy does not allow its CPU model or firmware."
+        return "The join policy does not allow the CPU model or firmware."
+    log = observation.probes.get(record.pod_uid or "")
+    error = f'The last error of the joiner is "{log.join_error}".' if log is not None and log.join_error else None
     missing = exemption_of_joiner(observation, record)
     if missing is not None and missing.is_certain:
-        return (
-            f"Node {record.name} cannot join, because {missing.variable} in its pod lacks {missing.value}. CCF "
-            f"therefore sends the join request to the proxy in {missing.settings.proxy_variable}."
+        cause = (
+            f"{missing.variable} in the pod lacks {missing.value}, so CCF sends the join request to the proxy in "
+            f"{missing.settings.proxy_variable}."
         )
-    cause = {
-        Resolution.UNKNOWN: "That host name does not resolve.",
-        Resolution.NO_ANSWER: "DNS does not answer queries for that host name.",
-        Resolution.NO_IPV4: "That host name has no IPv4 address, and CCF connects over IPv4 only.",
-    }.get(
-        observation.names.of.get(join_host(record), Resolution.ADDRESS), "The node may be unable to reach that address."
-    )
-    if missing is not None:
-        cause += f" If its pod sets a proxy, {missing.variable} must contain {missing.value}."
-    return (
-        f"Node {record.name} is running, but node {record.join_target} has not received its join request at "
-        f"{record.join_address}. {cause}"
+        return join_sentences(cause, error)
+    return join_sentences(
+        f"Node {record.join_target} has not received the join request at {record.join_address}.",
+        error,
+        _UNRESOLVED.get(observation.names.of.get(join_host(record), Resolution.ADDRESS)),
+        f"If the pod sets a proxy, {missing.variable} must contain {missing.value}." if missing is not None else None,
     )
 
 

@@ -16,7 +16,7 @@ from ccf_operator.contract.layout import STAGE
 from ccf_operator.domain.cluster.newer_formats import newer_formats
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.helper_pods.policy import Kind, kind_of
-from ccf_operator.domain.membership.known_to_primary import describe_unregistered, unregistered_joiners
+from ccf_operator.domain.membership.known_to_primary import unregistered_joiners, why_unregistered
 from ccf_operator.domain.nodes import unresponsive
 from ccf_operator.domain.nodes.liveness import is_reported_running
 from ccf_operator.domain.nodes.machines import is_machine_available
@@ -302,7 +302,7 @@ def _unresponsive_nodes(context: ReadOnlyContext) -> Iterator[Obstacle]:
                 unresponsive.describe_unresponsive(record),
             )
     for record in unregistered_joiners(context.status.live_nodes(), context.now):
-        message = describe_unregistered(context.observation, record)
+        message = why_unregistered(context.observation, record)
         yield _obstacle(context.now, ObstacleSource.NETWORK, f"Pod {record.name}", ObstacleReason.NOT_HEARD_OF, message)
     for record in joiners_without_record(context.status.live_nodes(), context.now):
         reason, message = ObstacleReason.NAME_DOES_NOT_RESOLVE, describe_missing_record(context.observation, record)

@@ -65,7 +65,7 @@ def describe_problems(
     unheard = nodes_unheard_by_primary(context, observed, nodes) if observed is not None else []
     return join_sentences(
         unresponsive.describe_all_unresponsive(unresponsive.unresponsive_nodes(nodes, context.now)),
-        *(describe_unregistered(context.observation, record) for record in unregistered_joiners(nodes, context.now)),
+        describe_unregistered(context.observation, *unregistered_joiners(nodes, context.now)),
         *(f"Node {record.name} {describe_unheard(observed)}." for record in unheard if observed is not None),
     )
 
@@ -98,7 +98,15 @@ def advise_on_silent_nodes(context: ReadOnlyContext) -> Message | None:
 def _check_joiners(context: ReadOnlyContext, stuck: Sequence[NodeRecord]) -> Sequence[Step]:
     """A proxy stops a join whatever the state of DNS and the NetworkPolicies, so its repair replaces those checks."""
     proxy = advise_on_proxy(context)
-    return proxy.steps if proxy is not None else check_node_names(context.observation, stuck)
+    if proxy is not None:
+        return proxy.steps
+    steps = check_node_names(context.observation, stuck)
+    if pods := [record.name for record in unregistered_joiners(stuck, context.now)]:
+        text = (
+            "A joiner retries automatically. If the cause is in its pod, delete the pod, so that a new joiner starts:"
+        )
+        steps.append(Step(text, offers.delete_stuck_joiners(context, pods)))
+    return steps
 
 
 def _require_checks(steps: Iterable[Step], maybe_lost: Sequence[NodeRecord], others: Sequence[NodeRecord]) -> Message:

@@ -20,7 +20,7 @@ from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
-from ccf_operator.domain.recovery.awaited_joiners import awaited_joiners
+from ccf_operator.domain.recovery.awaited_joiners import are_joiners_settled, awaited_joiners
 from ccf_operator.domain.recovery.fencing import history_for_candidate
 from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.domain.steps.attempt import reconcile_recovered_network
@@ -318,6 +318,27 @@ def test_scheduled_joiner_delays_the_members_while_its_pod_starts(state, since, 
     pods = {"j1": pod("j1", phase="Pending", ccf=ContainerView())}
     ctx = context(known, after=after, pods=pods, machines={"m1": machine(ready=host_is_ready)})
     assert bool(awaited_joiners(ctx)) is is_awaited
+
+
+PREPARING = ContainerView(waiting_reason="PodInitializing")
+
+
+@pytest.mark.parametrize(
+    ("state", "shown", "is_asked"),
+    [
+        pytest.param("Pulling", {"stage": PREPARING}, False, id="the image of stage"),
+        pytest.param("Staged", {}, False, id="the image of CCF"),
+        pytest.param("Pulling", {"ccf": ContainerView(waiting_reason="ErrImagePull")}, True, id="the pull has failed"),
+        pytest.param("Staged", {"is_gated": True}, True, id="no kubelet has the pod"),
+        pytest.param("Staged", {"others": {"mesh": ContainerView(running=True)}}, True, id="an injected container"),
+    ],
+)
+def test_lone_winner_waits_only_for_a_pull_without_an_error(state, shown, is_asked) -> None:
+    starting = joiner("j1", node_id=None, state=state, state_since=at(0), machine=host_record())
+    pods = {"j1": pod("j1", phase="Pending", **{"ccf": PREPARING, **shown})}
+    known = status(winner(joined_at=at(0)), starting, attempt=running_attempt())
+    ctx = context(known, after=61, pods=pods, machines={"m1": machine()})
+    assert are_joiners_settled(ctx) is is_asked
 
 
 def test_staging_joiner_has_the_same_deadline_as_a_running_joiner() -> None:

@@ -26,6 +26,9 @@ async def test_network_recovers_all_committed_writes_after_losing_its_majority(w
     ledgers = {name: digest for name, digest in world.files().items() if name.partition("/")[0] in volumes}
     await world.until_awaiting_members()
     winner = world.watch.attempt["winner"]
+    await world.watch.until(  # The members are asked before a trusted joiner has caught up.
+        "all nodes have caught up", lambda s: sum(bool(node.get("joinedAt")) for node in s.nodes(attempt=1)) == 3
+    )
     recovered = {node["name"] for node in world.watch.nodes(attempt=1) if node.get("joinedAt")}
     await world.watch.until("members can reach the recovered service", lambda s: selected_for_members(s) == recovered)
     backup = min(name for name in recovered if not world.leads(name))

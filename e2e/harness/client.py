@@ -163,13 +163,20 @@ def lengthen_ledger(interface: NodeInterface, entries: int, size: int) -> None:
     async def write_sequentially(http: aiohttp.ClientSession) -> None:
         for number in left:
             entry = {"key": f"long-{number % KEYS}", "value": f"{number:x}".zfill(size)}
-            async with http.post("/app/journal", json=entry, server_hostname=interface.server_name) as answer:
-                await answer.read()
+            while not await is_accepted(http, entry):  # noqa: ASYNC110
+                await asyncio.sleep(0.05)
+
+    async def is_accepted(http: aiohttp.ClientSession, entry: dict[str, str]) -> bool:
+        async with http.post("/app/journal", json=entry, server_hostname=interface.server_name) as answer:
+            if b"TooManyPendingTransactions" in await answer.read():
+                return False
+            answer.raise_for_status()
+            return True
 
     async def write(address: str) -> None:
         # With httpx, the client would use more CPU time than the primary.
         trusted = aiohttp.TCPConnector(ssl=ssl.create_default_context(cadata=interface.service_certificate))
-        async with aiohttp.ClientSession(f"https://{address}", connector=trusted, raise_for_status=True) as http:
+        async with aiohttp.ClientSession(f"https://{address}", connector=trusted) as http:
             await asyncio.gather(*(write_sequentially(http) for _ in range(concurrency)))
 
     with interface.connectivity.to(interface.kubectl, interface.pod, CLIENT_PORT) as address:

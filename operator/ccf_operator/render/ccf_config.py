@@ -28,6 +28,7 @@ from ccf_operator.model import names
 from ccf_operator.model.durations import Duration, milliseconds
 from ccf_operator.render.attested_pod import attestation_settings
 from ccf_operator.render.node_spec import NodeOrder
+from ccf_operator.render.overload_limits import overload_limits
 
 JOIN_RETRY_MS = 1000
 """The interval between a joiner's retries.
@@ -163,7 +164,7 @@ def _variables(order: NodeOrder) -> dict[str, Any]:
         "max_transaction_size": spec.ledger.max_transaction_size,
         "snapshot_tx_count": spec.snapshots.tx_count,
         "snapshot_interval_ms": order.record.snapshot_interval_ms,
-        "signature_tx_count": spec.ledger_signatures.tx_count,
+        "limits": overload_limits(order),
         "signature_delay_ms": milliseconds(spec.ledger_signatures.delay),
         "client_interface": {
             **_explicit_settings(spec.client_interface, "redirections"),
@@ -178,7 +179,6 @@ def _variables(order: NodeOrder) -> dict[str, Any]:
         "log_format": spec.log_format.value if spec.log_format is not LogFormat.TEXT else None,
         "hands_over": order.hands_over if spec.ignore_first_sigterm else None,
         "worker_threads": spec.worker_threads,
-        "max_uncommitted_tx_count": spec.consensus.max_uncommitted_tx_count,
         "idle_connection_ms": _milliseconds(spec.idle_connection_timeout),
         "client_connection_ms": _milliseconds(spec.client_connection_timeout),
         "tick_ms": _milliseconds(spec.tick_interval),

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from ccf_operator.api.durability import Durability
 from ccf_operator.api.node_status import Command, LedgerHistory, NodeRecord
 from ccf_operator.ccf.versions.upgrades import needs_cose_snapshots
 from ccf_operator.contract import layout
@@ -71,7 +70,7 @@ def stage_plan(order: NodeOrder) -> StagePlan:
         recovery_count=order.recovery_count,
         configuration=order.configuration,
         least_ledger_bytes=record.least_ledger_bytes,
-        synchronous=order.spec.durability is Durability.SYNCHRONOUS and not order.spec.is_confidential,
+        synchronous=order.is_synchronous,
         former=tuple(place for node in order.former for place in _former(node)),
         history=_history(order, record.history) if record.history is not None else None,
     )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
+from ccf_operator.api.durability import Durability
 from ccf_operator.api.node_status import Command, NodeRecord, TerminationEvidence
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.versions.capabilities import Capability, supports
@@ -85,6 +86,11 @@ class NodeOrder:
         """
         wanted = self.spec.ignore_first_sigterm and self.record.command is not Command.RECOVER
         return wanted and supports(self.version, Capability.HANDOVER_ON_STOP)
+
+    @property
+    def is_synchronous(self) -> bool:
+        """Whether each of the node's writes waits for the disk. That cannot work in a confidential pod."""
+        return self.spec.durability is Durability.SYNCHRONOUS and not self.spec.is_confidential
 
     @property
     def host(self) -> str:

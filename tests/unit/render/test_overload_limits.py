@@ -1,0 +1,50 @@
+"""A synchronous node refuses requests early, unless the spec sets its own limits."""
+
+from __future__ import annotations
+
+import json
+
+import pytest
+
+from ccf_operator.api.node_status import Command
+from ccf_operator.render.ccf_config import config_json
+from support.specs.orders import order_of
+
+CCF_DEFAULTS = (None, 5000, None)
+
+
+def limits(command=Command.JOIN, version="7.0.34", durability="Synchronous", **fields):
+    """Return the uncommitted transactions, the transactions between signatures, and the unwritten bytes."""
+    order = order_of(command, ccfVersion=version, storage={"durability": durability}, **fields)
+    config = json.loads(config_json(order))
+    unwritten = config["ledger"].get("max_pending_append_bytes", config.get("memory", {}).get("circuit_size"))
+    return config["consensus"].get("max_uncommitted_tx_count"), config["ledger_signatures"]["tx_count"], unwritten
+
+
+@pytest.mark.parametrize("version", ["7.0.19", "7.0.34"])
+@pytest.mark.parametrize("command", list(Command))
+def test_synchronous_node_gets_both_limits_and_frequent_signatures(command, version):
+    assert limits(command, version) == (400, 100, "2MB")
+
+
+@pytest.mark.parametrize("version", ["6.0.28", "7.0.18", None])
+def test_release_that_may_have_a_ring_buffer_keeps_its_defaults(version):
+    assert limits(version=version) == CCF_DEFAULTS
+
+
+@pytest.mark.parametrize("durability", ["Periodic", "None"])
+def test_node_that_does_not_wait_for_its_disk_keeps_the_defaults(durability):
+    assert limits(durability=durability) == CCF_DEFAULTS
+
+
+@pytest.mark.parametrize(
+    ("fields", "expected"),
+    [
+        ({"consensus": {"maxUncommittedTxCount": 10000}}, (10000, 5000, "2MB")),
+        ({"consensus": {"maxUncommittedTxCount": 0}}, (0, 5000, "2MB")),
+        ({"memory": {"circuitSize": "16MB"}}, (400, 100, "16MB")),
+        ({"ledgerSignatures": {"txCount": 10}}, (400, 10, "2MB")),
+    ],
+)
+def test_value_in_the_spec_wins(fields, expected):
+    assert limits(**fields) == expected

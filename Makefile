@@ -222,8 +222,8 @@ bench-backup: $(STAMP) ## Measure commit latency during a backup, and compare a 
 bench-archive: $(STAMP) ## Measure an archive's lag and costs, and compare a failover with the recovery of an empty ledger. SIZE=1GB
 	$(BIN)/python -m e2e.bench.archive $(if $(SIZE),--size $(SIZE))
 
-bench-durability: $(STAMP) ## Compare the throughput of the three values of spec.storage.durability on fast and slow disks. Installs h2load
-	$(BIN)/python -m e2e.bench.durability $(if $(SIZE),--size $(SIZE))
+bench-durability: $(STAMP) ## Compare the values of spec.storage.durability, and time bursts. PARTS, BYTES and WRITES select the parts, the value size and the disk speed. Installs h2load
+	$(BIN)/python -m e2e.bench.durability $(if $(PARTS),--parts $(PARTS)) $(if $(BYTES),--bytes $(BYTES)) $(if $(WRITES),--writes $(WRITES))
 
 demo: ## Watch a network lose quorum, and member agents reopen it. Uses your kubeconfig with CLUSTER=existing, or without root or Go, and prompts first
 	@$(REQUIRE_PYTHON)

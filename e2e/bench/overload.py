@@ -1,0 +1,121 @@
+"""Overloads the recommended network, with the operator's limits and with those of CCF."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import AsyncExitStack, contextmanager
+from functools import partial
+
+from ccf_operator.model import names
+from e2e.bench import burst, h2load
+from e2e.bench.__main__ import say
+from e2e.bench.burst import Load
+from e2e.bench.filled_network import new_network
+from e2e.bench.footprint import peak_memory_of_container
+from e2e.bench.slow_disks import limit_writes
+from e2e.harness.client import Journal, connect
+from e2e.harness.environment import Environment
+from e2e.harness.network import Network
+from e2e.harness.recommended_setup import operator_member_objects, recommended_network
+
+LIMITS_OF_CCF = {"consensus": {"maxUncommittedTxCount": 10_000}, "memory": {"circuitSize": "16MB"}}
+BURST_RATE, BURST_SECONDS, LONG_BURST_SECONDS = 3000, 30, 300
+LARGE, HUGE = 20_000, 1_000_000
+"""Bytes of a value."""
+
+
+def measure_bursts(environment: Environment, size: int, writes: int) -> Iterator[str]:
+    """Time bursts of values with `size` bytes, within `slow_disks`."""
+    load = Load(size, BURST_SECONDS, BURST_RATE)
+    for label, limits in (("the operator's limits", {}), ("CCF's limits", LIMITS_OF_CCF)):
+        say(f"bursts with {label}")
+        with _recommended(environment, limits) as network:
+            yield f"{label}, burst: {_describe(send(network, load))}"
+            primary = network.primary()
+            limit_writes(writes, except_on=network.machine_of(primary))
+            send(network, Load(LARGE, BURST_SECONDS, BURST_RATE))
+            memory = peak_memory_of_container(network, primary, "ccf")
+            yield f"{label}, slow backups and values of {LARGE} bytes: the primary needs {memory / 2**20:.0f} MiB"
+            kill = partial(network.kill, primary)
+            gap = _with_nodes(network, partial(burst.gap_after_kill, load=load, kill=kill))
+            yield f"{label}, slow backups and a killed primary: no commit for {gap:.1f} s"
+        limit_writes(writes)
+
+
+def measure_long_burst(environment: Environment, size: int) -> Iterator[str]:
+    """Raise RuntimeError unless the network keeps its nodes and its commits."""
+    with _recommended(environment, {}) as network:
+        pods = network.running_pod_uids()
+        with network.writer:
+            result = send(network, Load(size, LONG_BURST_SECONDS, BURST_RATE))
+            network.writer.wait_for_more()
+        if not pods <= network.running_pod_uids() or network.status()["recoveries"] or network.missing():
+            raise RuntimeError(f"the burst has cost a node or a commit: {network.status_text()}")
+        yield f"burst of {LONG_BURST_SECONDS} s: {_describe(result)}"
+        yield f"every node and all {len(network.committed())} recorded commits remain"
+
+
+def measure_refusals(environment: Environment, size: int) -> Iterator[str]:
+    """Count the refusals at half of the rate that the disks sustain."""
+    with _recommended(environment, {"snapshots": {"timeInterval": "10s"}}) as network:
+        rates = {one: send(network, Load(one, 15)).throughput / 2 for one in (size, LARGE, HUGE)}
+        for one, rate in rates.items():
+            result = send(network, Load(one, 30, rate))
+            yield f"{rate:.1f} values of {one} bytes a second, with snapshots: {_describe(result)}"
+        answers = _during_rollout(network, rates[size], size)
+        yield f"the first of these rates during a rollout: {answers.accepted} accepted, {answers.refused} refused"
+
+
+def send(network: Network, load: Load) -> burst.Result:
+    """Send the load to the primary, and wait until it is committed."""
+    return _with_nodes(network, lambda primary, _backups: burst.run(primary, load))
+
+
+def _during_rollout(network: Network, rate: float, size: int) -> h2load.Answers:
+    """Write through the client Service, with new connections every ten seconds."""
+    address = network.kubectl.get("service", names.client_service(network.name))["spec"]["clusterIP"]
+    url, before = f"https://{address}:{names.CLIENT_PORT}/app/journal", set(network.serving())
+    network.kubectl.apply(network.manifest(logLevel="Fail"))
+
+    def is_replaced(status: dict[str, object]) -> bool:
+        return status["readyNodes"] == "3/3" and before.isdisjoint(network.serving())
+
+    parts = []
+    with ThreadPoolExecutor() as pool:
+        replaced = pool.submit(network.wait_for, "every node is replaced", is_replaced, burst.PATIENCE)
+        while not replaced.done():
+            parts.append(h2load.post(url, {"key": "load", "value": "x" * size}, 10, rate))
+        replaced.result()
+    return h2load.Answers(sum(one.accepted for one in parts), sum(one.refused for one in parts))
+
+
+@contextmanager
+def _recommended(environment: Environment, changes: dict[str, object]) -> Iterator[Network]:
+    with new_network(environment) as placeholder:
+        setting = placeholder.setting
+        network = recommended_network(setting, storage_class=setting.faults.ext4_volumes())
+        network.spec |= changes
+        network.kubectl.apply(*operator_member_objects(network))
+        yield network.open()
+
+
+def _with_nodes[T](network: Network, operation: Callable[[Journal, list[Journal]], Awaitable[T]]) -> T:
+    """Run an operation with connections to the primary and the backups."""
+    interfaces = [network.interface(node) for node in (network.primary(), *network.backups())]
+
+    async def run() -> T:
+        async with AsyncExitStack() as stack:
+            journals = []
+            for one in interfaces:
+                address = stack.enter_context(one.connectivity.to(one.kubectl, one.pod, names.CLIENT_PORT))
+                journals.append(await stack.enter_async_context(connect(one, address, burst.PATIENCE)))
+            return await operation(journals[0], journals[1:])
+
+    return asyncio.run(run())
+
+
+def _describe(result: burst.Result) -> str:
+    answers = result.answers
+    return f"{answers.accepted} accepted, {answers.refused} refused, worst commit after {result.worst_latency:.1f} s"

@@ -40,8 +40,12 @@ def test_built_in_constitution_issues_shares_once(source):
         BUILT_IN.replace("requests.rekey = true;", "ccf.node.triggerLedgerRekey();"),
         BUILT_IN.replace("} else if (newShares", "} if (newShares"),
         BUILT_IN + 'defineAction("early", { apply: (_, asked) => updateRecoveryShares(recoveryState(), asked) });',
+        BUILT_IN.replace("updateRecoveryShares(before, requests);", "").replace(
+            "definition.apply(withoutNulls(args), requests));",
+            "{ definition.apply(withoutNulls(args), requests); updateRecoveryShares(before, requests); });",
+        ),
     ],
-    ids=["empty", "shares for each action", "early rekey", "both calls", "second update"],
+    ids=["empty", "shares for each action", "early rekey", "both calls", "second update", "update in the loop"],
 )
 def test_other_text_proves_nothing(source):
     assert not issues_shares_once(source)

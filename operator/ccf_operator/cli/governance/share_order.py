@@ -20,7 +20,8 @@ _BUILT_IN_TEXT = {
     "ccf.node.triggerRecoverySharesRefresh(); }": 1,
     "triggerLedgerRekey": 1,
     "triggerRecoverySharesRefresh": 1,
-    "updateRecoveryShares(before, requests);": 1,
+    "forEachAction(JSON.parse(body), (definition, args) => definition.apply(withoutNulls(args), requests));": 1,
+    "updateRecoveryShares(before, requests); if (requests.dropProposals) dropProposalsExcept(proposalId); }": 1,
     "updateRecoveryShares": 2,
 }
 """How often the built-in constitution of every release has each text. Running ones cannot change."""

@@ -13,7 +13,6 @@ import httpx
 from ccf_operator.ccf.states import TransactionStatus
 from e2e.bench import h2load
 from e2e.harness.client import Journal, Written
-from e2e.harness.tx_ids import tx_id
 
 POLL = 0.02
 """Seconds between a measuring client's requests."""
@@ -58,13 +57,11 @@ async def run(primary: Journal, load: Load) -> Result:
         waiting.shutdown()
 
     async def time_commits() -> float:
-        worst, committed = 0.0, 0
+        worst = 0.0
         with suppress(asyncio.QueueShutDown):
             while True:
                 sent, entry = await waiting.get()
-                while committed < tx_id(entry.tx_id)[1]:
-                    await asyncio.sleep(POLL)
-                    committed = tx_id((await primary.ask("GET", "/node/commit")).json()["transaction_id"])[1]
+                await _wait_for_commit(primary, entry)
                 worst = max(worst, time.monotonic() - sent)
         return worst
 
@@ -113,5 +110,9 @@ async def _commit_as_primary(node: Journal) -> None:
     while (await node.ask("GET", "/node/primary")).status_code != 200:  # noqa: ASYNC110
         await asyncio.sleep(POLL)
     _, entry = await _write_when_accepted(node)
+    await _wait_for_commit(node, entry)
+
+
+async def _wait_for_commit(node: Journal, entry: Written) -> None:
     while await node.status(entry.tx_id) != TransactionStatus.COMMITTED:  # noqa: ASYNC110
         await asyncio.sleep(POLL)

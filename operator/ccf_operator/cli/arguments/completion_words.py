@@ -49,7 +49,7 @@ def _network_object_names(ctx: typer.Context, incomplete: str, kind: str) -> lis
 def _names(ctx: typer.Context, incomplete: str, *command: str) -> list[str]:
     if ctx.params.get("url"):
         return []
-    where = Kubectl(*(ctx.params.get(flag) for flag in ("kubeconfig", "context", "namespace")))
+    where = Kubectl(ctx.params.get("kubeconfig"), ctx.params.get("context"), ctx.params.get("namespace"))
     program = os.environ.get("KUBECTL", "kubectl")
     try:
         output = subprocess.run(

@@ -38,16 +38,22 @@ def measure(environment: Environment, parts: Sequence[str], size: int, writes: i
         debian.ensure_packages(h2load.PACKAGE_OF)
     except ClusterError as problem:
         raise NotReady(str(problem)) from problem
+    flood = Load(size, ROUND_SECONDS)
     if "throughput" in parts:
         with _networks(environment, (*MODES, WITH_LIMITS_OF_CCF)) as networks:
-            yield from _compare(networks, size, "unlimited disks", baseline=WITH_LIMITS_OF_CCF)
+            rates = _rounds(networks, flood)
+            yield from _compare(rates, "unlimited disks", baseline=WITH_LIMITS_OF_CCF)
+            # A flood also measures what refusals cost, because h2load sends the next request at once.
+            paced = Load(size, ROUND_SECONDS, statistics.median(rates[WITH_LIMITS_OF_CCF]))
+            rates = _rounds({kind: networks[kind] for kind in ("Synchronous", WITH_LIMITS_OF_CCF)}, paced)
+            yield from _compare(rates, "unlimited disks, paced at the peak", baseline=WITH_LIMITS_OF_CCF)
             periodic = networks["Periodic"]
             peak = max(peak_memory_of_container(periodic, node, "sync") for node in periodic.serving())
             yield f"peak resident memory of a sync container: {peak / 1e6:.1f} MB"
     with slow_disks(faults, writes):
         if "throughput" in parts:
             with _networks(environment, MODES) as networks:
-                yield from _compare(networks, size, f"{writes} writes a second", baseline="None")
+                yield from _compare(_rounds(networks, flood), f"{writes} writes a second", baseline="None")
         if "bursts" in parts:
             yield from overload.measure_bursts(environment, size, writes)
         if "refusals" in parts:
@@ -75,14 +81,19 @@ def _networks(environment: Environment, kinds: Sequence[str]) -> Iterator[dict[s
         yield networks
 
 
-def _compare(networks: Mapping[str, Network], size: int, disks: str, baseline: str) -> Iterator[str]:
+def _rounds(networks: Mapping[str, Network], load: Load) -> dict[str, list[float]]:
+    """Return each network's committed entries per second in each round. The order rotates."""
     kinds = list(networks)
     rates: dict[str, list[float]] = {kind: [] for kind in kinds}
     for number in range(ROUNDS):
         first = number % len(kinds)
         for kind in kinds[first:] + kinds[:first]:
-            rates[kind].append(overload.send(networks[kind], Load(size, ROUND_SECONDS)).throughput)
-            say(f"{disks}, round {number + 1}, {kind}: {rates[kind][-1]:.0f} entries per second")
+            rates[kind].append(overload.send(networks[kind], load).throughput)
+            say(f"round {number + 1}, {kind}: {rates[kind][-1]:.0f} entries per second")
+    return rates
+
+
+def _compare(rates: Mapping[str, Sequence[float]], disks: str, baseline: str) -> Iterator[str]:
     for kind, measured in rates.items():
         ratios = [rate / other for rate, other in zip(measured, rates[baseline], strict=True)]
         yield (

@@ -17,6 +17,7 @@ _UNLIMITED = 1_000_000
 @contextmanager
 def slow_disks(faults: Faults, writes: int) -> Iterator[None]:
     """Limit each volume for all processes of its Kubernetes node. Only a boot starts or ends a limit."""
+    faults.ext4_volumes()  # The first call creates the disks.
     try:
         faults.power_off("all")
         faults.power_on("all", disk_speed=BYTES_PER_SECOND)

@@ -35,7 +35,7 @@ def exemption_of_joiner(observation: Observation, record: NodeRecord) -> Missing
     pod = observation.pods.get(record.pod_name)
     if pod is None or not may_join_with_libcurl(version_or_none(record.ccf_version or record.image_version)):
         return None
-    suffixes = observation.status.dns_suffixes()
+    suffixes = {one.dns_suffix for one in observation.status.live_nodes() if one.name != record.name}
     domains = names.published_domains(observation.name, observation.namespace, observation.cluster_domain, suffixes)
     return missing_exemption(pod.proxy, domains)
 

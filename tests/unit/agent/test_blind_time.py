@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from datetime import timedelta
 
 import pytest
@@ -34,8 +35,8 @@ def directory(tmp_path):
     return made
 
 
-def poll(directory, second, found, limit=600.0):
-    settings = Settings(Mode.OBSERVE, POLICY, old_service_down_for=0.0, max_blind_time=limit)
+def poll(directory, second, found, limit=600.0, **policy):
+    settings = Settings(Mode.OBSERVE, POLICY, old_service_down_for=0.0, max_blind_time=limit, **policy)
     now = NOW + timedelta(seconds=second)
     decision = decide(directory.load_existing().state, Observation(0.0, **found), settings, now, Memory())
     directory.save(Stored(decision.state, None))
@@ -62,6 +63,19 @@ HISTORIES = {
 def test_agent_signs_only_within_the_blind_time(directory, name):
     polls, expected = HISTORIES[name]
     assert [poll(directory, second, found) for second, found in polls.items()][-1] == expected
+
+
+@pytest.mark.parametrize(
+    ("accepted_loss", "reads_governance", "expected"),
+    [(0, False, ("WouldAct",)), (1000, True, ("WouldAct",)), (1000, False, REFUSED)],
+)
+def test_overload_counts_if_an_accepted_loss_could_hide_a_change_of_governance(
+    directory, accepted_loss, reads_governance, expected
+):
+    current = {**OLD, "witnessed": replace(witnessed(), governance_read_after=witnessed().tx_id)}
+    polls = {0: current, 500: current if reads_governance else OLD, 1000: NEW}
+    verdicts = [poll(directory, second, found, max_lost_transactions=accepted_loss) for second, found in polls.items()]
+    assert verdicts[-1] == expected
 
 
 @pytest.mark.parametrize("limit", [None, 600.0])

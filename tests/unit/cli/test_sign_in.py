@@ -126,10 +126,18 @@ async def test_time_limit_of_port_forwarding_does_not_end_a_sign_in(user, monkey
     assert await forwarding == "127.0.0.1:4711"
 
 
+async def test_port_forwarding_gives_up_on_a_sign_in_that_nobody_finishes(user, monkeypatch):
+    monkeypatch.setattr(kubectl_module, "SIGN_IN_TIMEOUT", 0.1)
+    with pytest.raises(KubectlFailed, match="did not start"):
+        await asyncio.wait_for(forward(Kubectl()), 30)
+    assert await user.next_note() == PROMPT
+    assert "To sign in" in await user.next_note()
+
+
 async def test_port_forwarding_that_hangs_without_a_prompt_still_times_out(user, monkeypatch):
     monkeypatch.setattr(kubectl_module, "FORWARD_TIMEOUT", 0.1)
     user.install("#!/bin/sh\nexec sleep 60\n")
-    with pytest.raises(KubectlFailed, match="did not start within"):
+    with pytest.raises(KubectlFailed, match="did not start"):
         await forward(Kubectl())
     assert user.notes.empty()
 

@@ -22,6 +22,8 @@ from ccf_operator.runtime.signals import not_ignored
 Object = dict[str, Any]
 
 FORWARD_TIMEOUT = 10.0
+SIGN_IN_TIMEOUT = 900.0
+"""The limit for port forwarding once kubectl has asked the user to sign in, in seconds."""
 _LONGEST_LINE = 4 * 1024 * 1024
 _MISSING_OBJECT = re.compile(r'\(NotFound\): \S+ "[^"]+" not found')
 _MISSING_KIND = re.compile(
@@ -134,13 +136,11 @@ class Kubectl:
             assert process.stdout is not None
             try:
                 async with asyncio.timeout(FORWARD_TIMEOUT) as limit:
-                    # The user decides how long a sign-in takes.
-                    errors.on_prompt = lambda: None if limit.expired() else limit.reschedule(None)
+                    extended = asyncio.get_running_loop().time() + SIGN_IN_TIMEOUT
+                    errors.on_prompt = lambda: None if limit.expired() else limit.reschedule(extended)
                     output = (await process.stdout.readline()).decode(errors="replace")
             except TimeoutError as error:
-                raise KubectlFailed(
-                    f"Port forwarding to pod {pod} did not start within {FORWARD_TIMEOUT:g} seconds."
-                ) from error
+                raise KubectlFailed(f"Port forwarding to pod {pod} did not start in time.") from error
             errors.mark_answered()
             found = _LISTENING.search(output)
             if found is None:

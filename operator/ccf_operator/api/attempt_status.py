@@ -574,6 +574,10 @@ class Attempt(RecoveryBase):
         is_standing = self.approval is not None and self.approval.standing is not None
         return "The standing approval" if is_standing else "An administrator"
 
+    def candidate_of(self, node: str) -> Candidate | None:
+        """Return the candidate that runs as the named node, or None if there is none."""
+        return next((one for one in self.candidates if one.node == node), None)
+
 
 class AttemptCrash(StatusModel):
     """The termination of a recovered service's nodes before it opened."""

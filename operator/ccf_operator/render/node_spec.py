@@ -209,7 +209,7 @@ def _for_joiner(common: NodeOrder, status: NetworkStatus, wanted_nodes: int) -> 
 
 def _for_candidate(common: NodeOrder, status: NetworkStatus) -> NodeOrder:
     record, attempt = common.record, status.attempt
-    candidate = next((one for one in attempt.candidates if one.node == record.name), None) if attempt else None
+    candidate = attempt.candidate_of(record.name) if attempt else None
     if attempt is None or candidate is None or not candidate.lineage:
         raise NotRenderable(
             f"Node {record.name} is not a candidate of the current attempt, or it has no ledger to recover."

@@ -32,8 +32,7 @@ def fallback_of(context: ReadOnlyContext, record: NodeRecord) -> Fallback | None
     surveyed = survey.last_signed if survey is not None else None
     if not _is_starting(record) or not _is_ledger_long(context, surveyed):
         return None
-    candidates = status.attempt.candidates if status.attempt is not None else ()
-    candidate = next((it for it in candidates if it.node == record.name), None)
+    candidate = status.attempt.candidate_of(record.name) if status.attempt is not None else None
     reused = status.volume(record.volume) if record.command is Command.JOIN else None
     applies = {
         Fallback.EXCLUSIVE_VOLUME: least_snapshot(status, context.spec) is None,

@@ -294,4 +294,5 @@ def snapshot_that_joiners_lack(failures: JoinFailures | None, attempt: Attempt) 
         return None
     if failures.last_at < (attempt.timeline.chosen_at or winner.chosen_at):
         return None
-    return next((one.snapshot for one in attempt.candidates if one.node == winner.node), None)
+    candidate = attempt.candidate_of(winner.node)
+    return candidate.snapshot if candidate is not None else None

@@ -320,7 +320,8 @@ def _failed_snapshot_of_winner(context: ReadOnlyContext) -> int | None:
         return snapshot_that_joiners_lack(context.status.join_failures, attempt)
     if describe_ccf_failure(record.ended) is None:
         return None
-    return next((one.snapshot for one in attempt.candidates if one.node == record.name), None)
+    candidate = attempt.candidate_of(record.name)
+    return candidate.snapshot if candidate is not None else None
 
 
 def _describe_result(candidate: Candidate) -> str:

@@ -45,7 +45,7 @@ class Result:
 async def run(primary: Journal, load: Load) -> Result:
     """Send the load, and time the commits of a second client. That client repeats a request that is refused."""
     began = time.monotonic()
-    sending = _start(primary, load)
+    sending = start(primary, load)
     waiting: asyncio.Queue[tuple[float, Written]] = asyncio.Queue()
 
     async def write() -> None:
@@ -72,7 +72,7 @@ async def run(primary: Journal, load: Load) -> Result:
 
 async def gap_after_kill(primary: Journal, backups: Sequence[Journal], load: Load, kill: Callable[[], None]) -> float:
     """Kill the primary halfway through the load. Return the seconds until a new write is committed."""
-    sending = _start(primary, load)
+    sending = start(primary, load)
     await asyncio.sleep(load.seconds / 2)
     await asyncio.to_thread(kill)
     killed = time.monotonic()
@@ -88,7 +88,8 @@ async def gap_after_kill(primary: Journal, backups: Sequence[Journal], load: Loa
     return gap
 
 
-def _start(primary: Journal, load: Load) -> asyncio.Task[h2load.Answers]:
+def start(primary: Journal, load: Load) -> asyncio.Task[h2load.Answers]:
+    """Begin to send the load."""
     url, body = f"{primary.base}/app/journal", {"key": "load", "value": "x" * load.size}
     return asyncio.create_task(asyncio.to_thread(h2load.post, url, body, load.seconds, load.per_second))
 

@@ -8,6 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import AsyncExitStack, contextmanager
 from functools import partial
 
+import httpx
+
 from ccf_operator.model import names
 from e2e.bench import burst, h2load
 from e2e.bench.__main__ import say
@@ -35,13 +37,27 @@ def measure_bursts(environment: Environment, size: int, writes: int) -> Iterator
             yield f"{label}, burst: {_describe(send(network, load))}"
             primary = network.primary()
             limit_writes(writes, except_on=network.machine_of(primary))
-            send(network, Load(LARGE, BURST_SECONDS, BURST_RATE))
-            memory = peak_memory_of_container(network, primary, "ccf")
-            yield f"{label}, slow backups and values of {LARGE} bytes: the primary needs {memory / 2**20:.0f} MiB"
             kill = partial(network.kill, primary)
             gap = _with_nodes(network, partial(burst.gap_after_kill, load=load, kill=kill))
             yield f"{label}, slow backups and a killed primary: no commit for {gap:.1f} s"
         limit_writes(writes)
+        with _recommended(environment, limits) as network:
+            yield f"{label}, slow backups and values of {LARGE} bytes: {_memory_of_primary(network, writes)}"
+        limit_writes(writes)
+
+
+def _memory_of_primary(network: Network, writes: int) -> str:
+    """No commit is timed, because a backup at its limit drops heartbeats, and an election would end that client."""
+    primary, view = network.primary(), _view(network)
+    limit_writes(writes, except_on=network.machine_of(primary))
+    load = Load(LARGE, BURST_SECONDS, BURST_RATE)
+    _with_nodes(network, lambda node, _backups: burst.start(node, load))
+    memory = peak_memory_of_container(network, primary, "ccf")
+    return f"the primary needs {memory / 2**20:.0f} MiB, and the view went from {view} to {_view(network)}"
+
+
+def _view(network: Network) -> int:
+    return int(network.interface().ask(lambda client: client.get("/node/network"))["current_view"])
 
 
 def measure_long_burst(environment: Environment, size: int) -> Iterator[str]:
@@ -113,7 +129,10 @@ def _with_nodes[T](network: Network, operation: Callable[[Journal, list[Journal]
                 journals.append(await stack.enter_async_context(connect(one, address, burst.PATIENCE)))
             return await operation(journals[0], journals[1:])
 
-    return asyncio.run(run())
+    try:
+        return asyncio.run(run())
+    except httpx.HTTPStatusError as error:
+        raise RuntimeError(f"{error.request.url} answered {error.response.text}") from error
 
 
 def _describe(result: burst.Result) -> str:

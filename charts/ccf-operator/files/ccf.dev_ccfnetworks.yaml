@@ -1705,8 +1705,8 @@ spec:
                     - rule: self.matches(r'^([0-9]+(h|ms|m|s))+$')
                       message: Use a number with the unit h, m, s or ms, such as 30s, 10m or 500ms.
                   maxUncommittedTxCount:
-                    description: Number of uncommitted transactions at which the primary rejects new ones. 0 means no limit.
-                      CCF's default is 10000.
+                    description: Number of uncommitted transactions at which a node rejects requests. 0 means no limit. The
+                      default is 10000, or 400 for a `Synchronous` node of CCF 7.0.19 or later.
                     type: integer
                     minimum: 0
                     maximum: 1000000000
@@ -1833,7 +1833,8 @@ spec:
                   delay: 1000ms
                 properties:
                   txCount:
-                    description: Maximum number of transactions between two signatures.
+                    description: Maximum number of transactions between two signatures. A `Synchronous` node of CCF 7.0.19
+                      or later signs at least every 100, unless you set `consensus.maxUncommittedTxCount`.
                     type: integer
                     minimum: 1
                     maximum: 1000000
@@ -2646,7 +2647,8 @@ spec:
                 properties:
                   circuitSize:
                     description: From CCF 7.0.19, the amount of unwritten ledger data at which a node rejects requests. In
-                      older releases, the size of the ring buffer, which must be a power of two. CCF's default is 16MB.
+                      older releases, the size of the ring buffer, which must be a power of two. The default is 16MB, or 2MB
+                      for a `Synchronous` node of CCF 7.0.19 or later.
                     type: string
                     maxLength: 16
                     x-kubernetes-validations:

@@ -221,7 +221,8 @@ class Memory(ApiModel):
     circuit_size: DataSize | None = Field(
         default=None,
         description="From CCF 7.0.19, the amount of unwritten ledger data at which a node rejects requests. "
-        "In older releases, the size of the ring buffer, which must be a power of two. CCF's default is 16MB.",
+        "In older releases, the size of the ring buffer, which must be a power of two. The default is 16MB, "
+        "or 2MB for a `Synchronous` node of CCF 7.0.19 or later.",
     )
     max_msg_size: DataSize | None = Field(
         default=None,
@@ -275,8 +276,8 @@ class Consensus(ApiModel):
         default=None,
         ge=0,
         le=1_000_000_000,
-        description="Number of uncommitted transactions at which the primary rejects new ones. 0 means no limit. "
-        "CCF's default is 10000.",
+        description="Number of uncommitted transactions at which a node rejects requests. 0 means no limit. "
+        "The default is 10000, or 400 for a `Synchronous` node of CCF 7.0.19 or later.",
     )
 
 
@@ -323,7 +324,11 @@ class LedgerSignatures(ApiModel):
     """How often the primary signs the ledger. A transaction commits only after a signature follows it."""
 
     tx_count: int = Field(
-        default=5000, ge=1, le=1_000_000, description="Maximum number of transactions between two signatures."
+        default=5000,
+        ge=1,
+        le=1_000_000,
+        description="Maximum number of transactions between two signatures. A `Synchronous` node of CCF 7.0.19 or "
+        "later signs at least every 100, unless you set `consensus.maxUncommittedTxCount`.",
     )
     delay: Duration = Field(
         default=Duration("1000ms"), description="Maximum time between a transaction and the next signature."

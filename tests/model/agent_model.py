@@ -125,7 +125,8 @@ class Service:
 
     def witness(self):
         last, proposals = self.ledger[-1].tx_id, frozenset(self.proposals)
-        return views.witnessed(self.name, tx_id=last, governance=self.rules, open_proposals=proposals)
+        read = {"governance": self.rules, "governance_read_after": last, "open_proposals": proposals}
+        return views.witnessed(self.name, tx_id=last, **read)
 
 
 class Agent:

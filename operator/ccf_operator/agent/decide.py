@@ -130,9 +130,8 @@ def _witness(idle: Decision, observation: Observation, summary: Summary, setting
     else:
         if state.witnessed.tx_id is None or (seen.tx_id is not None and seen.tx_id >= state.witnessed.tx_id):
             state = advance_witness(state, seen)
-            # An accepted loss could include a change of governance that overload has kept the agent from reading.
-            may_miss_change = settings.max_lost_transactions > 0 and not seen.is_governance_current
-            if not observation.is_lagging and not may_miss_change:
+            # `acceptLoss`, which a member can add after an outage, could hide a change of governance that was not read.
+            if not observation.is_lagging and seen.is_governance_current:
                 state = blind_time.note_confirmed(state, settings.max_blind_time, now)
         decision = replace(idle, state=state, verdict=Verdict.WITNESSING, delay=settings.poll_interval)
     if released := state.current_successors(Stage.SHARE_RELEASED):

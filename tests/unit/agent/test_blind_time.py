@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from dataclasses import replace
 from datetime import timedelta
 
 import pytest
@@ -18,9 +17,10 @@ from ccf_operator.inputs.user_text import BadInput
 from ccf_operator.member.agent_state import State, Stored
 from ccf_operator.model.txid import TxID
 from e2e.harness.agents import virtual_policy
-from support.consortium.views import NOW, POLICY, identity, summary, view, witnessed
+from support.consortium.views import NOW, POLICY, SEEN, identity, summary, view, witnessed
 
-OLD = {"summary": summary("old", "Open", recovery_count=0, create_tx_id=TxID(2, 1)), "witnessed": witnessed()}
+OVERLOADED = {"summary": summary("old", "Open", recovery_count=0, create_tx_id=TxID(2, 1)), "witnessed": witnessed()}
+OLD = {**OVERLOADED, "witnessed": witnessed(governance_read_after=SEEN)}
 DOWN = {"answering": {identity("old").key: ()}}
 NEW = {"view": view(), **DOWN}
 OTHER = {"view": view(summary=summary("other")), **DOWN}
@@ -35,8 +35,8 @@ def directory(tmp_path):
     return made
 
 
-def poll(directory, second, found, limit=600.0, **policy):
-    settings = Settings(Mode.OBSERVE, POLICY, old_service_down_for=0.0, max_blind_time=limit, **policy)
+def poll(directory, second, found, limit=600.0):
+    settings = Settings(Mode.OBSERVE, POLICY, old_service_down_for=0.0, max_blind_time=limit)
     now = NOW + timedelta(seconds=second)
     decision = decide(directory.load_existing().state, Observation(0.0, **found), settings, now, Memory())
     directory.save(Stored(decision.state, None))
@@ -48,6 +48,7 @@ HISTORIES = {
     "over the limit": ({0: OLD, 601: NEW}, REFUSED),
     "an idle service confirms the record": ({0: OLD, 500: OLD, 1000: NEW}, ("WouldAct",)),
     "a lagging node does not": ({0: OLD, 500: {**OLD, "is_lagging": True}, 1000: NEW}, REFUSED),
+    "nor does a commit without its governance": ({0: OLD, 500: OVERLOADED, 1000: NEW}, REFUSED),
     "a blocked connection counts": ({0: OLD, 5: DOWN, 1000: NEW}, REFUSED),
     "waiting for members does not count": ({0: OLD, 10: NEW, 9000: NEW}, ("WouldAct",)),
     "each recovered service has its own time": ({0: OLD, 10: NEW, 9000: OTHER}, REFUSED),
@@ -63,19 +64,6 @@ HISTORIES = {
 def test_agent_signs_only_within_the_blind_time(directory, name):
     polls, expected = HISTORIES[name]
     assert [poll(directory, second, found) for second, found in polls.items()][-1] == expected
-
-
-@pytest.mark.parametrize(
-    ("accepted_loss", "reads_governance", "expected"),
-    [(0, False, ("WouldAct",)), (1000, True, ("WouldAct",)), (1000, False, REFUSED)],
-)
-def test_overload_counts_if_an_accepted_loss_could_hide_a_change_of_governance(
-    directory, accepted_loss, reads_governance, expected
-):
-    current = {**OLD, "witnessed": replace(witnessed(), governance_read_after=witnessed().tx_id)}
-    polls = {0: current, 500: current if reads_governance else OLD, 1000: NEW}
-    verdicts = [poll(directory, second, found, max_lost_transactions=accepted_loss) for second, found in polls.items()]
-    assert verdicts[-1] == expected
 
 
 @pytest.mark.parametrize("limit", [None, 600.0])

@@ -2647,8 +2647,7 @@ spec:
                 properties:
                   circuitSize:
                     description: From CCF 7.0.19, the amount of unwritten ledger data at which a node rejects requests. In
-                      older releases, the size of the ring buffer, which must be a power of two. The default is 16MB, or 2MB
-                      for a `Synchronous` node of CCF 7.0.19 or later.
+                      older releases, the size of the ring buffer, which must be a power of two. CCF's default is 16MB.
                     type: string
                     maxLength: 16
                     x-kubernetes-validations:

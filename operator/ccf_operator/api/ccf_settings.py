@@ -221,8 +221,7 @@ class Memory(ApiModel):
     circuit_size: DataSize | None = Field(
         default=None,
         description="From CCF 7.0.19, the amount of unwritten ledger data at which a node rejects requests. "
-        "In older releases, the size of the ring buffer, which must be a power of two. The default is 16MB, "
-        "or 2MB for a `Synchronous` node of CCF 7.0.19 or later.",
+        "In older releases, the size of the ring buffer, which must be a power of two. CCF's default is 16MB.",
     )
     max_msg_size: DataSize | None = Field(
         default=None,

@@ -23,12 +23,12 @@ def limits(command=Command.JOIN, version="7.0.34", durability="Synchronous", **f
 
 @pytest.mark.parametrize("version", ["7.0.19", "7.0.34"])
 @pytest.mark.parametrize("command", list(Command))
-def test_synchronous_node_gets_both_limits_and_frequent_signatures(command, version):
-    assert limits(command, version) == (400, 100, "2MB")
+def test_synchronous_node_gets_a_lower_count_and_frequent_signatures(command, version):
+    assert limits(command, version) == (400, 100, None)
 
 
 @pytest.mark.parametrize("version", ["6.0.28", "7.0.18", None])
-def test_release_that_may_have_a_ring_buffer_keeps_its_defaults(version):
+def test_older_release_keeps_its_defaults(version):
     assert limits(version=version) == CCF_DEFAULTS
 
 
@@ -40,10 +40,10 @@ def test_node_that_does_not_wait_for_its_disk_keeps_the_defaults(durability):
 @pytest.mark.parametrize(
     ("fields", "expected"),
     [
-        ({"consensus": {"maxUncommittedTxCount": 10000}}, (10000, 5000, "2MB")),
-        ({"consensus": {"maxUncommittedTxCount": 0}}, (0, 5000, "2MB")),
+        ({"consensus": {"maxUncommittedTxCount": 10000}}, (10000, 5000, None)),
+        ({"consensus": {"maxUncommittedTxCount": 0}}, (0, 5000, None)),
         ({"memory": {"circuitSize": "16MB"}}, (400, 100, "16MB")),
-        ({"ledgerSignatures": {"txCount": 10}}, (400, 10, "2MB")),
+        ({"ledgerSignatures": {"txCount": 10}}, (400, 10, None)),
     ],
 )
 def test_value_in_the_spec_wins(fields, expected):

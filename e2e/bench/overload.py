@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from collections.abc import Awaitable, Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AsyncExitStack, contextmanager
 from functools import partial
+from typing import Any
 
 import httpx
 
+from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.model import names
 from e2e.bench import burst, h2load
 from e2e.bench.__main__ import say
@@ -61,16 +64,23 @@ def _view(network: Network) -> int:
 
 
 def measure_long_burst(environment: Environment, size: int) -> Iterator[str]:
-    """Raise RuntimeError unless the network keeps its nodes and its commits."""
+    """Raise an error unless the network reports the overload, and keeps its nodes and its commits."""
     with _recommended(environment, {}) as network:
         pods = network.running_pod_uids()
-        with network.writer:
-            result = send(network, Load(size, LONG_BURST_SECONDS, BURST_RATE))
+        with network.writer, ThreadPoolExecutor() as pool:
+            began, sending = time.monotonic(), pool.submit(send, network, Load(size, LONG_BURST_SECONDS, BURST_RATE))
+            network.wait_for("the status reports the overload", _is_overloaded, LONG_BURST_SECONDS)
+            yield f"the status reports the overload after {time.monotonic() - began:.0f} s"
+            result = sending.result()
             network.writer.wait_for_more()
         if not pods <= network.running_pod_uids() or network.status()["recoveries"] or network.missing():
             raise RuntimeError(f"the burst has cost a node or a commit: {network.status_text()}")
         yield f"burst of {LONG_BURST_SECONDS} s: {_describe(result)}"
         yield f"every node and all {len(network.committed())} recorded commits remain"
+
+
+def _is_overloaded(status: dict[str, Any]) -> bool:
+    return any(one["reason"] == ObstacleReason.OVERLOADED for one in status.get("obstacles", ()))
 
 
 def measure_refusals(environment: Environment, size: int) -> Iterator[str]:

@@ -86,12 +86,13 @@ def _is_overloaded(status: dict[str, Any]) -> bool:
 def measure_refusals(environment: Environment, size: int) -> Iterator[str]:
     """Count the refusals at half of the rate that the disks sustain."""
     with _recommended(environment, {"snapshots": {"timeInterval": "10s"}}) as network:
-        rates = {one: send(network, Load(one, 15)).throughput / 2 for one in (size, LARGE, HUGE)}
-        for one, rate in rates.items():
+        for one in (size, LARGE, HUGE):
+            rate = send(network, Load(one, 15)).throughput / 2
             result = send(network, Load(one, 30, rate))
             yield f"{rate:.1f} values of {one} bytes a second, with snapshots: {_describe(result)}"
-        answers = _during_rollout(network, rates[size], size)
-        yield f"the first of these rates during a rollout: {answers.accepted} accepted, {answers.refused} refused"
+            if one == size:
+                answers = _during_rollout(network, rate, size)
+                yield f"the same during a rollout: {answers.accepted} accepted, {answers.refused} refused"
 
 
 def send(network: Network, load: Load) -> burst.Result:
@@ -104,16 +105,11 @@ def _during_rollout(network: Network, rate: float, size: int) -> h2load.Answers:
     address = network.kubectl.get("service", names.client_service(network.name))["spec"]["clusterIP"]
     url, before = f"https://{address}:{names.CLIENT_PORT}/app/journal", set(network.serving())
     network.kubectl.apply(network.manifest(logLevel="Fail"))
-
-    def is_replaced(status: dict[str, object]) -> bool:
-        return status["readyNodes"] == "3/3" and before.isdisjoint(network.serving())
-
-    parts = []
-    with ThreadPoolExecutor() as pool:
-        replaced = pool.submit(network.wait_for, "every node is replaced", is_replaced, burst.PATIENCE)
-        while not replaced.done():
-            parts.append(h2load.post(url, {"key": "load", "value": "x" * size}, 10, rate))
-        replaced.result()
+    parts, deadline = [], time.monotonic() + burst.PATIENCE
+    while network.status()["readyNodes"] != "3/3" or not before.isdisjoint(network.serving()):
+        if time.monotonic() > deadline:
+            raise TimeoutError(f"the rollout has not finished: {network.status_text()}")
+        parts.append(h2load.post(url, {"key": "load", "value": "x" * size}, 10, rate))
     return h2load.Answers(sum(one.accepted for one in parts), sum(one.refused for one in parts))
 
 

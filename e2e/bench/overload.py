@@ -14,11 +14,12 @@ import httpx
 
 from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.model import names
-from e2e.bench import burst, h2load
+from e2e.bench import burst
 from e2e.bench.__main__ import say
 from e2e.bench.burst import Load
 from e2e.bench.filled_network import new_network
 from e2e.bench.footprint import peak_memory_of_container
+from e2e.bench.rollout_load import answers_during_rollout
 from e2e.bench.slow_disks import limit_writes
 from e2e.harness.client import Journal, connect
 from e2e.harness.environment import Environment
@@ -91,26 +92,12 @@ def measure_refusals(environment: Environment, size: int) -> Iterator[str]:
             result = send(network, Load(one, 30, rate))
             yield f"{rate:.1f} values of {one} bytes a second, with snapshots: {_describe(result)}"
             if one == size:
-                answers = _during_rollout(network, rate, size)
-                yield f"the same during a rollout: {answers.accepted} accepted, {answers.refused} refused"
+                yield f"the same during a rollout: {dict(answers_during_rollout(network, rate, size))}"
 
 
 def send(network: Network, load: Load) -> burst.Result:
     """Send the load to the primary, and wait until it is committed."""
     return _with_nodes(network, lambda primary, _backups: burst.run(primary, load))
-
-
-def _during_rollout(network: Network, rate: float, size: int) -> h2load.Answers:
-    """Write through the client Service, with new connections every ten seconds."""
-    address = network.kubectl.get("service", names.client_service(network.name))["spec"]["clusterIP"]
-    url, before = f"https://{address}:{names.CLIENT_PORT}/app/journal", set(network.serving())
-    network.kubectl.apply(network.manifest(logLevel="Fail"))
-    parts, deadline = [], time.monotonic() + burst.PATIENCE
-    while network.status()["readyNodes"] != "3/3" or not before.isdisjoint(network.serving()):
-        if time.monotonic() > deadline:
-            raise TimeoutError(f"the rollout has not finished: {network.status_text()}")
-        parts.append(h2load.post(url, {"key": "load", "value": "x" * size}, 10, rate))
-    return h2load.Answers(sum(one.accepted for one in parts), sum(one.refused for one in parts))
 
 
 @contextmanager

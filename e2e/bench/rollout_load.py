@@ -14,6 +14,7 @@ from ccf_operator.model import names
 from e2e.bench.burst import PATIENCE
 from e2e.bench.h2load import CONNECTIONS
 from e2e.harness.client import Journal, connect
+from e2e.harness.client_events import is_settled
 from e2e.harness.network import Network
 
 
@@ -24,7 +25,7 @@ def answers_during_rollout(network: Network, per_second: float, size: int) -> Co
     interface, answers = network.interface(), Counter[str]()
 
     def is_replaced(status: dict[str, Any]) -> bool:
-        return status["readyNodes"] == "3/3" and before.isdisjoint(network.serving())
+        return is_settled(status) and before.isdisjoint(pod["metadata"]["name"] for pod in network.pods())
 
     def roll_out() -> None:
         network.kubectl.apply(network.manifest(logLevel="Fail"))

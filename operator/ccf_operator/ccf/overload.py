@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import random
+import time
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from http import HTTPStatus
@@ -50,10 +51,9 @@ def is_overload_response(status: int, body: bytes) -> bool:
 
 async def retry_overloaded[T](send: Callable[[], Awaitable[T]], is_refused: Callable[[T], bool], limit: Patience) -> T:
     """Return the first response that is not refused because of overload, or the last one if the time is up."""
-    clock = asyncio.get_running_loop().time
-    started, notify = clock(), limit.on_long_wait
+    started, notify = time.monotonic(), limit.on_long_wait
     while is_refused(response := await send()):
-        waited = clock() - started
+        waited = time.monotonic() - started
         if waited >= limit.seconds:
             break
         if notify is not None and waited >= NOTICE_AFTER:

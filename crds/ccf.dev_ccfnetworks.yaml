@@ -6027,6 +6027,7 @@ spec:
                           type: object
                           properties:
                             name:
+                              description: Name of the backup or the VolumeSnapshot, or `archive/`.
                               type: string
                             createdAt:
                               type: string

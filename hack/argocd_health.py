@@ -3,8 +3,6 @@
 Run: python -m hack.argocd_health examples/argocd/bootstrap/argocd-cm.yaml
 """
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from textwrap import indent

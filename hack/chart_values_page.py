@@ -3,8 +3,6 @@
 Run: python -m hack.chart_values_page docs/reference/chart-values.md
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterator

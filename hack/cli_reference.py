@@ -3,8 +3,6 @@
 Run: python -m hack.cli_reference docs/reference/cli.md
 """
 
-from __future__ import annotations
-
 import sys
 from collections import Counter
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Describes each condition of a network for the reference page."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from ccf_operator.api.attempt_status import AttemptPhase

@@ -3,8 +3,6 @@
 Run: python -m hack.conditions_page docs/reference/conditions.md
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 Run: python -m hack.configuration_page docs/reference/ccf-configuration.md
 """
 
-from __future__ import annotations
-
 import sys
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

@@ -3,8 +3,6 @@
 Run: python -m hack.crd_reference docs/reference
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterator, Mapping

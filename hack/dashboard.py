@@ -3,8 +3,6 @@
 Run: python -m hack.dashboard charts/ccf-operator/dashboard.json
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Mapping
 from enum import StrEnum

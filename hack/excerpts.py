@@ -1,7 +1,5 @@
 """Prints the plugin's screens as text, and cuts excerpts from them for the examples in `hack/output_examples/`."""
 
-from __future__ import annotations
-
 import re
 
 from rich.console import RenderableType

@@ -4,8 +4,6 @@
 integration test fails if that file differs from the chart. To regenerate it, run: make install-manifest
 """
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

@@ -3,8 +3,6 @@
 Run: python -m hack.kustomize_config operator/ccf_operator/cli/new_network/kustomizeconfig.yaml
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterator

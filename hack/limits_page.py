@@ -3,8 +3,6 @@
 Run: python -m hack.limits_page docs/reference/limits.md
 """
 
-from __future__ import annotations
-
 import sys
 
 from ccf_operator.inputs import limits

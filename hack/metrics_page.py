@@ -3,8 +3,6 @@
 Run: python -m hack.metrics_page docs/reference/metrics.md
 """
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -9,8 +9,6 @@ and the Python version that built it.
 with `--build-arg BASE=…`. `OPERATOR_IMAGE` sets the image that install.yaml refers to.
 """
 
-from __future__ import annotations
-
 import gzip
 import hashlib
 import io

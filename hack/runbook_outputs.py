@@ -5,8 +5,6 @@ has a dictionary `EXAMPLES`, which maps such names to functions that return the 
 fill. The default is every page. `tests` must be on the Python path.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Callable, Iterable, Mapping

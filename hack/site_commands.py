@@ -1,7 +1,5 @@
 """Returns what the plugin and kubectl print for a simulated site, for the examples in `hack/output_examples/`."""
 
-from __future__ import annotations
-
 import io
 import json
 import os

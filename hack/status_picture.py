@@ -4,8 +4,6 @@ The operator's decision code recovers a network in the simulation that the unit 
 prints the resulting status. `tests` must be on the Python path.
 """
 
-from __future__ import annotations
-
 import io
 import sys
 

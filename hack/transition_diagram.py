@@ -3,8 +3,6 @@
 Run: python -m hack.transition_diagram docs/runbooks/recovery-in-progress.md
 """
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

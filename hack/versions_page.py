@@ -3,8 +3,6 @@
 Run: python -m hack.versions_page docs/reference/versions.md
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """This module writes a generated page to files or to standard output."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from pathlib import Path

@@ -3,8 +3,6 @@
 If `EARLIER_OPERATOR` names a checkout, its operator runs last and is compared with the same runs of the script.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import secrets

@@ -3,8 +3,6 @@
 It needs the local test cluster, and disk space for seven copies of the ledger.
 """
 
-from __future__ import annotations
-
 import os
 import statistics
 import sys

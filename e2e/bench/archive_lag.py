@@ -1,7 +1,5 @@
 """Measures the time between the commit of a transaction and its upload, without using the lag that is reported."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import deque

@@ -3,8 +3,6 @@
 The restore is compared with `rclone`. Only this host and the local test cluster can reach the S3 server.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import statistics

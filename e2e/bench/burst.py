@@ -1,7 +1,5 @@
 """Measures what a client sees while other clients send more writes than the disks can take."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Sequence

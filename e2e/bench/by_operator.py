@@ -1,7 +1,5 @@
 """Observes a recovery by the operator, and performs only the members' steps."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 

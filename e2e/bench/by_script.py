@@ -4,8 +4,6 @@ It deletes the old pods, creates all candidates, waits until all have recovered,
 joiners, and lets the members vote. It checks none of its assumptions, so it is useful only for comparison.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Iterable, Sequence

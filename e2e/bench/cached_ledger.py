@@ -1,7 +1,5 @@
 """A long ledger that is written once for each image and size, and adopted by the networks of later runs."""
 
-from __future__ import annotations
-
 import dataclasses
 import json
 import re

@@ -4,8 +4,6 @@ The network is the one that `init --unattended` writes, and the agents have the 
 cluster. If `EARLIER_OPERATOR` names a checkout, the runs alternate between its operator and the current one.
 """
 
-from __future__ import annotations
-
 import argparse
 import random
 import sys

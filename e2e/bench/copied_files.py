@@ -1,7 +1,5 @@
 """Finds the committed ledger files that a node wrote although its volume already had their entries."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

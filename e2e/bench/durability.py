@@ -1,7 +1,5 @@
 """`python -m e2e.bench.durability`: measures the cost of each `spec.storage.durability`, and of an overload."""
 
-from __future__ import annotations
-
 import argparse
 import statistics
 import sys

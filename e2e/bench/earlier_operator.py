@@ -1,7 +1,5 @@
 """Installs the operator from the checkout in `EARLIER_OPERATOR`, as the baseline of a benchmark."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Helpers for the benchmarks that need a ledger of a given size."""
 
-from __future__ import annotations
-
 import argparse
 import re
 import secrets

@@ -1,7 +1,5 @@
 """Measures the memory and the CPU time of agents that only witness a healthy service. It reads Linux's /proc."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Sequence

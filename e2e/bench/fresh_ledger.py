@@ -4,8 +4,6 @@ The benchmark neither waits for a scrub nor requests a snapshot. The network has
 needs to request snapshots before CCF 7.0.0. It needs the local test cluster, and disk space for three ledgers.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Writes a long ledger with one process of `CCF_EXECUTABLE` on loopback, which is far cheaper than with a cluster."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 from contextlib import AbstractContextManager, nullcontext

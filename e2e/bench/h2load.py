@@ -1,7 +1,5 @@
 """Sends writes with `h2load`. A client in Python needs more CPU time for a request than the node that serves it."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -6,8 +6,6 @@ the last case, `EARLIER_OPERATOR` can name the checkout of an operator that does
 It inspects volumes and processes directly, so it needs the local test cluster.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterator, Mapping, Sequence

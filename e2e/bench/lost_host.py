@@ -4,8 +4,6 @@ The network has default settings. In each run, two CCF processes are killed and 
 still runs, or its host has lost power before. It needs the local test cluster.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections.abc import Iterator

@@ -6,8 +6,6 @@ All but the newest files are placeholders behind a valid checkpoint. With `--sig
 much longer and adds the helpers that verify the whole ledger. Each helper runs in a process of its own.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import subprocess

@@ -6,8 +6,6 @@ The storage is a directory with eight backups and an archive. The old chunks are
 the verification of their entries are skipped, so the figures show only what the number of files costs.
 """
 
-from __future__ import annotations
-
 import argparse
 import hashlib
 import os

@@ -1,7 +1,5 @@
 """Derives the time of each recovery step from watch events, with the same rules for the operator and the script."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from enum import StrEnum

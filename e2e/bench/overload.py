@@ -1,7 +1,5 @@
 """Overloads the recommended network, with the operator's limits and with those of CCF."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Iterator

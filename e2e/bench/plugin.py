@@ -3,8 +3,6 @@
 It needs the local test cluster. If `EARLIER_PLUGIN` is the command of another plugin, the runs alternate between both.
 """
 
-from __future__ import annotations
-
 import itertools
 import os
 import shlex

@@ -4,8 +4,6 @@ It recovers an empty ledger, a large one, and one of many small files. All hosts
 file cached and with slow disks. It needs real CCF, the local test cluster, and space for four ledgers.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import signal

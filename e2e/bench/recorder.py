@@ -1,7 +1,5 @@
 """Watches the pods and the network, and records when each event arrives."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import threading

@@ -1,7 +1,5 @@
 """Formats the medians and ratios of the runs as a table."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from enum import StrEnum

@@ -5,8 +5,6 @@ it, waits until it serves, and removes an old node. Its consortium has one membe
 can name the checkout of an operator that supports neither rollouts nor snapshots.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 import tempfile

@@ -1,7 +1,5 @@
 """Writes at a steady rate during a rollout. h2load aborts if a node closes its connection, so the client is httpx."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections import Counter

@@ -1,7 +1,5 @@
 """The steps that all runs share: killing the majority of an open network, and reopening it as its members."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 import time

@@ -1,7 +1,5 @@
 """Limits the write requests of the `ext4` volumes in the local test cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

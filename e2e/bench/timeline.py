@@ -1,7 +1,5 @@
 """Lists the events of one recovery in order, to show where the time goes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime
 from itertools import groupby

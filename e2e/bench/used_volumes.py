@@ -4,8 +4,6 @@ The used network has a long ledger, and a rollout before each fault leaves it sp
 operator member and a client that keeps writing. It needs the local test cluster, and disk space for six ledgers.
 """
 
-from __future__ import annotations
-
 import argparse
 import fcntl
 import os

@@ -1,7 +1,5 @@
 """A minimal client for the cluster's API server that needs only the standard library."""
 
-from __future__ import annotations
-
 import base64
 import json
 import ssl

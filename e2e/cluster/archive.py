@@ -1,7 +1,5 @@
 """A docker archive holding one image of one static program."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import json

@@ -3,8 +3,6 @@
 As in a cloud, a disk stays attached to a Kubernetes node that is off. Its loop device therefore outlives that node.
 """
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import os

@@ -3,8 +3,6 @@
 Each zone is a node group. The autoscaler can delete every Kubernetes node but the one that the service proxy needs.
 """
 
-from __future__ import annotations
-
 import signal
 from pathlib import Path
 

@@ -4,8 +4,6 @@ If `micromamba` is installed, Kubernetes and Helm come from conda-forge, which t
 cache directory is named after a digest of all inputs, and gets that name only when it is complete.
 """
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import json

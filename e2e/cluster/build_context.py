@@ -1,7 +1,5 @@
 """Computes a digest of an image's build inputs, so that an unchanged image is not rebuilt."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

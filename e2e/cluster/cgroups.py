@@ -1,7 +1,5 @@
 """Control groups, of version 1 (one hierarchy for each controller) and of version 2 (one for all)."""
 
-from __future__ import annotations
-
 import os
 import signal
 import time

@@ -1,7 +1,5 @@
 """Runs external commands to completion."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Manages the images and containers in a Kubernetes node's containerd, with `ctr`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from e2e.cluster.api import wait_until

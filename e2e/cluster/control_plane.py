@@ -1,7 +1,5 @@
 """etcd, the API server, the controllers, the scheduler, DNS and the service proxy."""
 
-from __future__ import annotations
-
 import json
 import platform
 from pathlib import Path

@@ -3,8 +3,6 @@
 It uses the standard provisioner, snapshotter and snapshot controller, which are built and started on demand.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from e2e.cluster import pki

@@ -1,7 +1,5 @@
 """Runs the CSI drivers of `go/csi/driver`: one controller for the cluster, and one process on each Kubernetes node."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Starts the cluster's daemons detached, and identifies them later by PID and start time."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

@@ -1,7 +1,5 @@
 """The Debian packages the cluster needs."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Limits the speed at which a control group uses a disk: with `io.max` in cgroup v2, and with `blkio` in v1."""
 
-from __future__ import annotations
-
 import re
 
 from e2e.cluster import cgroups

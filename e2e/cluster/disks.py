@@ -7,8 +7,6 @@ A disk is mounted only in the mount namespace of its Kubernetes node. The kernel
 loop device when the last process of that node exits. A frozen file system stays until it is thawed.
 """
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import os

@@ -1,7 +1,5 @@
 """Saves and restores named copies of etcd's data directory."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Finds the targets of faults by name, partitions pods, and sends signals to containers."""
 
-from __future__ import annotations
-
 import os
 import signal
 from contextlib import suppress

@@ -5,8 +5,6 @@ the base image is made from Debian's and conda-forge's packages, which needs no 
 Releases up to 0.9.0 get Debian's own Python, because they need `os.memfd_create`, which conda-forge's builds lack.
 """
 
-from __future__ import annotations
-
 import configparser
 import fcntl
 import hashlib

@@ -1,7 +1,5 @@
 """Changes the kernel settings that the cluster shares with the host, and restores them afterwards."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 All traffic stays in the network namespace NETNS and on the veth pair that connects it to the host.
 """
 
-from __future__ import annotations
-
 import os
 from dataclasses import dataclass
 from functools import cached_property

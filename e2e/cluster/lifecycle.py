@@ -1,7 +1,5 @@
 """Starts, inspects and completely removes the cluster."""
 
-from __future__ import annotations
-
 import fcntl
 import shutil
 import signal

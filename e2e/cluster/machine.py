@@ -1,7 +1,5 @@
 """One Kubernetes node: a containerd and a kubelet with their own mount namespace and control group."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Manages the cluster's network namespace, its link to the host, and the packet filters that inject faults."""
 
-from __future__ import annotations
-
 import json
 import re
 import socket

@@ -1,7 +1,5 @@
 """Enforces NetworkPolicies with kube-router (`go/kube-router`), which is built and started on demand."""
 
-from __future__ import annotations
-
 import signal
 from pathlib import Path
 

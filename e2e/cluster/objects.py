@@ -1,7 +1,5 @@
 """Creates the cluster's initial objects for storage and DNS, and deletes the objects of a removed Kubernetes node."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from e2e.cluster.api import Api, Object

@@ -1,7 +1,5 @@
 """The cluster's certificate authority, its certificates and the kubeconfigs that carry them."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

@@ -1,7 +1,5 @@
 """Checks that this computer can run the cluster, before anything is built. Each problem names its fix."""
 
-from __future__ import annotations
-
 import os
 import platform
 import shutil

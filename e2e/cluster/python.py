@@ -1,7 +1,5 @@
 """Installs the project's Python into a Debian system, whose own is too old."""
 
-from __future__ import annotations
-
 import tempfile
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Prints one progress line for each step to standard error, with the elapsed time."""
 
-from __future__ import annotations
-
 import sys
 import time
 

@@ -1,7 +1,5 @@
 """Finds, recycles, freezes, wipes and damages the local volumes of the Kubernetes nodes."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections import Counter

@@ -3,8 +3,6 @@
 It uses the standard provisioner, attacher and resizer, which are built and started on demand.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from e2e.cluster.api import Api

@@ -1,7 +1,5 @@
 """Run `python -m e2e.demo [clean]`. The exit code is 0 on success, 1 after an error or refusal, and 130 on Ctrl-C."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

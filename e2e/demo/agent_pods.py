@@ -4,8 +4,6 @@ Pods reach the governance Service on every cluster, and are removed with the nam
 agents elsewhere.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor

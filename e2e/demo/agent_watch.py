@@ -1,7 +1,5 @@
 """The demo reads the agents' audit logs, and prints what each agent checked and signed."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import time

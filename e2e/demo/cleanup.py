@@ -1,7 +1,5 @@
 """This module deletes a namespace of the demo, including its networks and PVCs."""
 
-from __future__ import annotations
-
 import time
 
 from e2e.demo.screen import Screen

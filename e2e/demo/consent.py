@@ -1,7 +1,5 @@
 """The demo selects one kubeconfig context, and requires approval before it sends any request to that cluster."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import shutil

@@ -1,7 +1,5 @@
 """The demo opens the new network as its members, and prints a line for each request that a member signs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 

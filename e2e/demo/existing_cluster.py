@@ -4,8 +4,6 @@ The demo labels the objects that it creates, and deletes only objects with that 
 never overwrites an object. Its operator manages only the demo's namespace, so it cannot affect your networks.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any

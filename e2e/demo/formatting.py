@@ -1,7 +1,5 @@
 """These functions format text for the terminal."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 

@@ -4,8 +4,6 @@ The demo uses an image that you name. Otherwise, it builds the image from this c
 registry or loads it into kind or minikube.
 """
 
-from __future__ import annotations
-
 import shlex
 import shutil
 import subprocess

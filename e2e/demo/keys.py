@@ -1,7 +1,5 @@
 """The demo saves the members' keys, so that you can act as a member afterwards."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """These functions render the project's charts, and create objects with the label that marks them as the demo's."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """These functions suggest commands to inspect the network, experiment with it, and remove it after the demo."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import sys

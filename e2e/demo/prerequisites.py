@@ -3,8 +3,6 @@
 `make demo` runs this module before it installs any Python package, so it imports only the standard library.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

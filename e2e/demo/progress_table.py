@@ -1,7 +1,5 @@
 """While the demo waits, it shows a table of the nodes or of the recovery's candidates."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from ccf_operator.api.attempt_status import Attempt, Candidate

@@ -1,7 +1,5 @@
 """These are the demo's steps. They use only manifests, kubectl, the CCF API and externally injected faults."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable
 from datetime import UTC, datetime

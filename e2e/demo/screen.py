@@ -3,8 +3,6 @@
 While the demo waits, a terminal shows a live progress display. Other outputs get a plain progress line periodically.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable, Iterator, Sequence

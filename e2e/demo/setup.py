@@ -1,7 +1,5 @@
 """This module selects and prepares the cluster, runs the scenario, and shows what you can do next."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import subprocess

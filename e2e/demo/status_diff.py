@@ -1,7 +1,5 @@
 """These functions describe the differences between two versions of a network's status."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """The demo polls the network's status and prints each change. It stops if the network needs an administrator."""
 
-from __future__ import annotations
-
 import subprocess
 import time
 from collections.abc import Callable

@@ -4,8 +4,6 @@ On the local test cluster, all use the same clock. On other clusters, clock skew
 of them. A negative duration is shown as zero.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Runs Argo CD's application controller and repo server, with Redis, for the journey."""
 
-from __future__ import annotations
-
 import json
 import os
 import secrets

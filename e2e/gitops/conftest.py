@@ -1,7 +1,5 @@
 """Gives each journey a cluster without the operator, a repository, a bucket and a running tool."""
 
-from __future__ import annotations
-
 import json
 import os
 import pkgutil

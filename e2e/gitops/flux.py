@@ -1,7 +1,5 @@
 """Runs Flux's source, kustomize and helm controllers for the journey."""
 
-from __future__ import annotations
-
 import json
 import secrets
 from collections.abc import Iterator

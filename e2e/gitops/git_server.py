@@ -3,8 +3,6 @@
 Flux supports neither git:// nor static files over HTTP, so this passes each request to `git http-backend`.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -3,8 +3,6 @@
 `make e2e-gitops` passes this file to pytest. Its name does not start with `test_`, so no other suite collects it.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import time

@@ -1,7 +1,5 @@
 """Runs servers in the test cluster's network namespace, which has its own loopback interface and no default route."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Builds the Flux controllers and Argo CD from the Go modules that e2e/cluster/go pins."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

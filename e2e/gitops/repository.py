@@ -1,7 +1,5 @@
 """A user's Git repository that starts as a copy of an example."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

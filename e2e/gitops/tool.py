@@ -1,7 +1,5 @@
 """What the journey needs from a GitOps tool."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Kills member agents with SIGKILL at each step of a recovery, and restarts them as a supervisor would."""
 
-from __future__ import annotations
-
 import shlex
 import signal
 from collections.abc import Sequence

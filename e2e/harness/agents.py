@@ -3,8 +3,6 @@
 This module uses only what a member has: the command line, the endpoints and the files in the state directory.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

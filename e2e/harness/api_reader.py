@@ -3,8 +3,6 @@
 Scenarios poll several times a second. A kubectl process for each read would cost more than the system under test.
 """
 
-from __future__ import annotations
-
 import atexit
 import subprocess
 import tempfile

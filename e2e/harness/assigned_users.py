@@ -1,7 +1,5 @@
 """An admission webhook that assigns user IDs to the pods of one namespace, like OpenShift's `restricted-v2` SCC."""
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 
 from e2e.cluster.layout import VOLUME_OWNER

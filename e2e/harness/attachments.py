@@ -1,7 +1,5 @@
 """Observes to which Kubernetes nodes the disks of a namespace are attached."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor

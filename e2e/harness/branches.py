@@ -1,7 +1,5 @@
 """Creates divergent ledgers: an isolated primary appends entries that cannot commit, while the others continue."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from e2e.harness.client import Written

@@ -1,7 +1,5 @@
 """A user who works only with `kubectl` and `kubectl ccf`."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """A client that writes to the journal application, records the committed entries, and verifies them later."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 import ssl

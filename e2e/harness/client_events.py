@@ -1,7 +1,5 @@
 """The events whose effect on a client is measured. Each function returns when the network is whole again."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from datetime import datetime

@@ -1,7 +1,5 @@
 """A faulty client that opens connections and never closes them."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 import threading

@@ -1,7 +1,5 @@
 """Records the connections that pods open on the local test cluster, including those that a NetworkPolicy refuses."""
 
-from __future__ import annotations
-
 import json
 import re
 import secrets

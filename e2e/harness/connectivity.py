@@ -1,7 +1,5 @@
 """Connects to a pod's port, either directly by its IP address or through kubectl port-forward."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import tempfile

@@ -1,7 +1,5 @@
 """Acts as the members of the consortium. Only the test process has their private keys."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 import time

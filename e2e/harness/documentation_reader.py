@@ -1,7 +1,5 @@
 """Prepares the shell and the files for a scenario that follows a documentation page."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

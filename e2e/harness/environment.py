@@ -5,8 +5,6 @@ current kubeconfig, and `CCF_IMAGE` (with `CCF_COMMAND`) selects real CCF. On an
 names the operator's image, and `CLUSTER_DOMAIN` replaces the DNS suffix `cluster.local`.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

@@ -4,8 +4,6 @@ An application is a local process, so that it survives a drain and a power cut. 
 pod has: the name of the client Service, and the token of the ServiceAccount in docs/examples/certificate-reader.yaml.
 """
 
-from __future__ import annotations
-
 import itertools
 import json
 import os

@@ -3,8 +3,6 @@
 `example_clients.py` runs this program. It prints one JSON object for each write, and never sends a write twice.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import itertools

@@ -1,7 +1,5 @@
 """A pytest hook that prints a short summary of a failed scenario, and writes everything else to a file."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 from collections.abc import Generator

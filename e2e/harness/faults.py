@@ -1,7 +1,5 @@
 """Injects faults, with the `cluster` command on the local test cluster and with kubectl on an existing cluster."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Uses the Service `<network>-governance` as a member does, without access to the Kubernetes API."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 import subprocess

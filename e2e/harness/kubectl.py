@@ -1,7 +1,5 @@
 """A wrapper around kubectl."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Callable, Iterable, Mapping

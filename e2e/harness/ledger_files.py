@@ -1,7 +1,5 @@
 """Replaces ledger files on volumes that are accessible from this host."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Backs up a namespace and restores it elsewhere, in place of a tool such as Velero."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from copy import deepcopy

@@ -1,7 +1,5 @@
 """Controls a network under test as a user does: with manifests, kubectl and the CCF API."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os

@@ -1,7 +1,5 @@
 """Kills, scales and observes the operator under test."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass

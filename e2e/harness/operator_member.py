@@ -1,7 +1,5 @@
 """A network whose operator is a member of the consortium."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

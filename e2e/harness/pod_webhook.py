@@ -1,7 +1,5 @@
 """Serves a mutating admission webhook for the pods of one namespace. It needs the local test cluster."""
 
-from __future__ import annotations
-
 import base64
 import json
 import ssl

@@ -1,7 +1,5 @@
 """A stand-in for a policy engine such as Kyverno, whose webhook can be silent or redirect an image to a mirror."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Measures how long the Service `<network>-primary` lags an election, as a client sees it."""
 
-from __future__ import annotations
-
 import ssl
 import time
 from collections.abc import Callable

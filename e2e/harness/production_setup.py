@@ -1,7 +1,5 @@
 """The network of the manual's page "Create a production network", with the edits that the page asks for."""
 
-from __future__ import annotations
-
 from e2e.harness.kubectl import Object
 
 

@@ -1,7 +1,5 @@
 """Creates the network that `kubectl ccf init --unattended` writes, for the demo, the benchmarks and the scenarios."""
 
-from __future__ import annotations
-
 from ccf_operator.api.pod_settings import Spread
 from ccf_operator.cli.new_network.blueprint import Blueprint, InitialMember, network_manifest
 from ccf_operator.cli.new_network.options import read_constitution

@@ -1,7 +1,5 @@
 """Runs an agent for every member of a network, so that a recovery needs no manual step."""
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager

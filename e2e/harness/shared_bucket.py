@@ -1,7 +1,5 @@
 """An S3 server with one account for each site. Only this host and the local test cluster can reach it."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Iterator

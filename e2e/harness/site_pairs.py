@@ -1,7 +1,5 @@
 """Creates an active site and its standby, and moves the service between them with the plugin."""
 
-from __future__ import annotations
-
 import json
 from contextlib import suppress
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Controls one of the sites that share a network's archive."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any

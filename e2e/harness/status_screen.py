@@ -1,7 +1,5 @@
 """Reads `kubectl ccf status` and pastes its commands into a shell, as an administrator does during an outage."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import sys

@@ -1,7 +1,5 @@
 """A namespace that restricts resources, pod security, user IDs and traffic."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """TxIDs as numbers, so that they compare as CCF orders them: by view, then by seqno."""
 
-from __future__ import annotations
-
 TxID = tuple[int, int]
 
 

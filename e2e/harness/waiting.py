@@ -1,7 +1,5 @@
 """Polls conditions with a deadline. A failure reports the last result."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 

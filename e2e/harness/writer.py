@@ -1,7 +1,5 @@
 """A client that writes continuously, even during failures, and records the entries that it saw committed."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import threading

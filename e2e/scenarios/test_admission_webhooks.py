@@ -1,7 +1,5 @@
 """The network of `init --unattended` loses nodes while an admission webhook is silent or rewrites images."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """The winner of a recovery fails while the members open the service."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

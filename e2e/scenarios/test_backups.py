@@ -1,7 +1,5 @@
 """Pods that kubelets run write and restore backups and archives, on Azure Blob Storage and on a volume."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

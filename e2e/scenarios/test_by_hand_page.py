@@ -1,7 +1,5 @@
 """Follows docs/runbooks/recover-by-hand.md while no operator runs, as an administrator who is the only member."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Certificates expire while a recovery waits for the members."""
 
-from __future__ import annotations
-
 import json
 import re
 import time

@@ -1,7 +1,5 @@
 """The members remove nodes while the operator is not running."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

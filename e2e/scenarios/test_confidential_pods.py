@@ -3,8 +3,6 @@
 Nothing enforces the security policy here. The scenario checks the pods and their order, not confidential hardware.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import json

@@ -1,7 +1,5 @@
 """Kubernetes nodes are drained, as during a cluster upgrade, while a client writes."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 

@@ -1,7 +1,5 @@
 """A user with the documented permissions runs drills."""
 
-from __future__ import annotations
-
 import json
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """What the manual's example client sees with `init --unattended` and the manual's policy for member agents."""
 
-from __future__ import annotations
-
 import time
 from contextlib import ExitStack
 

@@ -1,7 +1,5 @@
 """A standby replaces a site whose objects were deleted. Both use the shared operator."""
 
-from __future__ import annotations
-
 import pytest
 
 from e2e.harness.shared_bucket import WRITE

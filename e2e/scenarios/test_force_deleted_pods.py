@@ -1,7 +1,5 @@
 """Pods are force-deleted while their kubelets cannot reach the API server."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

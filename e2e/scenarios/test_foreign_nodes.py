@@ -1,7 +1,5 @@
 """A pod in another namespace joins a recovered service, in a cluster that enforces no NetworkPolicy."""
 
-from __future__ import annotations
-
 import json
 
 import httpx

@@ -1,7 +1,5 @@
 """The operator recovers a network from volumes that have no annotations, or whose ledgers were imported."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A node that cannot write exits (CCF facts §14.6), and the status names the full disk."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

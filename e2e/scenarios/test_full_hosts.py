@@ -1,7 +1,5 @@
 """Recoveries with zonal disks, on hosts that have room for only one node."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 

@@ -1,7 +1,5 @@
 """Follows the quickstart, then uninstalls and reinstalls the operator with the commands in docs/get-started."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

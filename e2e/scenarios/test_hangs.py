@@ -1,7 +1,5 @@
 """Nodes stop responding without exiting, in a network that is configured for unattended operation."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from typing import Any

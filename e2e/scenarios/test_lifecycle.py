@@ -1,7 +1,5 @@
 """The life of a network, from its manifest through a recovery to its deletion."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

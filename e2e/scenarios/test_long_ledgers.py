@@ -1,7 +1,5 @@
 """Nodes of a long ledger start from snapshots, and every volume still holds the complete ledger."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Follows docs/runbooks/cluster-lost.md. Each cluster is a namespace with its own operator."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """An unreachable Kubernetes node is not proof that its CCF node has terminated."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 import pytest

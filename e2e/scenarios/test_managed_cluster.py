@@ -1,7 +1,5 @@
 """The network of the production page, with an autoscaler, zonal disks that grow, and enforced NetworkPolicies."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Member agents that know only the governance Service's address open a recovered service, or refuse it."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 

@@ -1,7 +1,5 @@
 """The network of `init --unattended` still recovers without a manual step after the manual's changes of members."""
 
-from __future__ import annotations
-
 import json
 from contextlib import ExitStack
 from dataclasses import replace

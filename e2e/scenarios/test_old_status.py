@@ -1,7 +1,5 @@
 """etcd is restored from a backup that is older than the volumes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

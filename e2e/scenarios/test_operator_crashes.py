@@ -1,7 +1,5 @@
 """The operator is killed, frozen or lost with its Kubernetes node, and the recovery continues."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from typing import Any

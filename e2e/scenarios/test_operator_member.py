@@ -1,7 +1,5 @@
 """The operator has its own member, which replaces nodes without a vote and leaves the opening to the members."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """docs/operate/upgrade-the-operator.md, and the upgrade command of each release, run while a network serves."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

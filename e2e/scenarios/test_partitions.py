@@ -1,7 +1,5 @@
 """A network partition never causes a recovery, because the nodes are still running."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

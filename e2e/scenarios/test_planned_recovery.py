@@ -1,7 +1,5 @@
 """An administrator starts a recovery with `kubectl ccf`, while a client writes."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

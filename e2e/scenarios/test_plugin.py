@@ -1,7 +1,5 @@
 """An administrator and the members open and recover a network with only `kubectl` and `kubectl ccf`."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

@@ -1,7 +1,5 @@
 """The status explains why a pod cannot start, and a corrected spec replaces the pod."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

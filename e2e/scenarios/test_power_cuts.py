@@ -1,7 +1,5 @@
 """Kubernetes nodes lose power while a client writes, and their volumes lose every write that was not synced."""
 
-from __future__ import annotations
-
 import os
 import random
 import subprocess

@@ -1,7 +1,5 @@
 """CCF joins with libcurl, which sends the request to a proxy unless the nodes' names are exempt."""
 
-from __future__ import annotations
-
 import pytest
 
 PROXY = {"HTTPS_PROXY": "http://127.0.0.1:9", "NO_PROXY": "localhost,.svc,10.0.0.0/8"}

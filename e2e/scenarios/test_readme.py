@@ -1,7 +1,5 @@
 """The manifest of the README, with nothing but its image replaced."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """A partition leaves two branches of the ledger, and then all nodes fail. Faulty sidecars change nothing."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """A restarted kubelet rejects running pods, because its Kubernetes node no longer matches their node selector."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Any
 

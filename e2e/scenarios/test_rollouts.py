@@ -1,7 +1,5 @@
 """The nodes of a running network are replaced while a client writes."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from contextlib import suppress

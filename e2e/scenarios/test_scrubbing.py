@@ -1,7 +1,5 @@
 """The scrubber finds corruption in the ledger of a running node, and a node with an intact ledger replaces it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Two sites of a released operator are upgraded one at a time. Each has its own operator, but they share the CRDs."""
 
-from __future__ import annotations
-
 import pytest
 
 from e2e.harness.environment import build_checkout, selected_ccf_version

@@ -1,7 +1,5 @@
 """A network moves between two sites. Each has its own namespace and operator, and they share only a bucket."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.cli.errors import Exit

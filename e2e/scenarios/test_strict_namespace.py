@@ -1,7 +1,5 @@
 """A network runs in a namespace that restricts resources, pod security, user IDs and traffic."""
 
-from __future__ import annotations
-
 import subprocess
 
 import pytest

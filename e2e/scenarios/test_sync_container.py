@@ -1,7 +1,5 @@
 """A failure of the sidecar container `sync` is reported, and does not stop CCF."""
 
-from __future__ import annotations
-
 import pytest
 
 from e2e.harness.waiting import eventually

@@ -1,7 +1,5 @@
 """Follows docs/get-started/recovery-tutorial.md, and answers `y` to every prompt."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Iterator

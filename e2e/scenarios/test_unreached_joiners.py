@@ -1,7 +1,5 @@
 """The operator never reaches the second joiner of a recovery, which is trusted or never arrives."""
 
-from __future__ import annotations
-
 import pytest
 
 from e2e.harness.network import command_with_prelude

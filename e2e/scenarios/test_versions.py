@@ -1,7 +1,5 @@
 """Recoveries on older releases of CCF, and the upgrade from them. The other scenarios use one release."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

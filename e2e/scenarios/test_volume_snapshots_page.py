@@ -1,7 +1,5 @@
 """Follows docs/operate/volume-snapshots.md with a CSI driver, and tests the retention of snapshots."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Five nodes lose two, and then a third while the two replacements wait for the members' vote."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from typing import Any

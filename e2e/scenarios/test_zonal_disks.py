@@ -1,7 +1,5 @@
 """Recoveries with the zonal disks of a cloud, on two hosts in each zone. The network is that of `init --unattended`."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Run `python -m e2e.vm`. The exit code is 0 only if every check in guest.sh passes."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import platform

@@ -1,7 +1,5 @@
 """Builds the virtual machine's disk. Everything that needs a network or a compiler happens here, on the host."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import shutil

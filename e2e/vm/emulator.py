@@ -1,7 +1,5 @@
 """Boots a disk with QEMU's software emulation, which needs no KVM."""
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import Path

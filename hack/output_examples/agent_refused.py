@@ -1,7 +1,5 @@
 """The output of a member agent whose last four transactions are missing from a recovered ledger."""
 
-from __future__ import annotations
-
 import json
 import textwrap
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The output in docs/runbooks/approval-required.md."""
 
-from __future__ import annotations
-
 from textwrap import fill
 
 from ccf_operator.cli.views.attempt_view import history_section

@@ -1,7 +1,5 @@
 """The output in docs/runbooks/find-out-what-was-lost.md, from a ledger that a real CCF node wrote."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The output in the pages of docs/get-started/."""
 
-from __future__ import annotations
-
 from ccf_operator.cli.views.history_view import history_list
 from hack.excerpts import SUMMARY, printed, sections, status_screen
 from support.cli.phases import awaiting_open, observe, recovered  # type: ignore[import-not-found]

@@ -1,7 +1,5 @@
 """The output in docs/runbooks/quorum-suspected.md."""
 
-from __future__ import annotations
-
 from hack.excerpts import SUMMARY, lines_with, sections, status_screen
 from support.cli.host_outage import hosts_off, recovered_after_one_host_returned  # type: ignore[import-not-found]
 from support.cli.phases import observe  # type: ignore[import-not-found]

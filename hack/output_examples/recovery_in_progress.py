@@ -1,7 +1,5 @@
 """The output in docs/runbooks/recovery-in-progress.md."""
 
-from __future__ import annotations
-
 from hack.excerpts import SUMMARY, sections, status_screen
 from support.cli.cloud_outage import two_nodes_deleted  # type: ignore[import-not-found]
 from support.cli.phases import observe_history  # type: ignore[import-not-found]

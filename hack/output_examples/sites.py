@@ -1,7 +1,5 @@
 """The output in the runbooks about lost clusters, failovers and archives."""
 
-from __future__ import annotations
-
 from ccf_operator.api.reasons import Reason
 from hack.excerpts import OMISSION, SUMMARY, lines_with, sections
 from hack.site_commands import ANSWER, failover_output, status_output

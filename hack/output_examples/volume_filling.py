@@ -1,7 +1,5 @@
 """The output in docs/runbooks/volume-filling.md."""
 
-from __future__ import annotations
-
 from hack.excerpts import status_screen
 from support.cli.incidents import volumes_full  # type: ignore[import-not-found]
 from support.cli.phases import observe_history  # type: ignore[import-not-found]

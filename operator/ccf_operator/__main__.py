@@ -1,7 +1,5 @@
 """The operator's entry point: `python -m ccf_operator [--shard INDEX/COUNT]`. See `controller.settings`."""
 
-from __future__ import annotations
-
 import asyncio
 import asyncio.sslproto
 import gc

@@ -4,8 +4,6 @@ The chart runs it before an uninstall. Without the operator, a deleted network i
 that loses quorum is not recovered.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys

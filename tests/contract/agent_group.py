@@ -3,8 +3,6 @@
 The agents run in the test's event loop and poll only when the test asks, so a test can stop them between two messages.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Sets up member agents for a simulated service, as processes or in the test's own event loop."""
 
-from __future__ import annotations
-
 import asyncio
 import shlex
 import sys

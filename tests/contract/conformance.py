@@ -3,8 +3,6 @@
 The same script must leave both in the same observable state, which is what the operator sees when it queries each node.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable
 from dataclasses import dataclass, field, fields

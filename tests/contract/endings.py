@@ -1,7 +1,5 @@
 """The ways in which a node process ends. The recorder and the contract tests run the same cases."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import signal

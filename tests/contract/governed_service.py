@@ -1,7 +1,5 @@
 """A service with the default constitution, observed only through its API and its ledger files."""
 
-from __future__ import annotations
-
 import itertools
 import re
 import time

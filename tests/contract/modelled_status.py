@@ -1,7 +1,5 @@
 """Gives the plugin a status from the model, with the keys of a sandbox's nodes."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from ccf_operator.api.node_status import NodeRecord

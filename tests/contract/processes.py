@@ -1,7 +1,5 @@
 """Runs a node as a separate process, which is the simulator's unless a test selects another program."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sys

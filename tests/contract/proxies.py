@@ -1,7 +1,5 @@
 """Servers on a loopback address that stand between a member and the nodes, or in place of them."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import ssl

@@ -1,7 +1,5 @@
 """A sandbox whose nodes are processes of a real CCF executable on the Virtual platform."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -5,8 +5,6 @@
 The parts are `answers`, `endings` and `files`. The contract tests find a new directory automatically.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import shutil

@@ -1,7 +1,5 @@
 """Loads the recorded responses of real CCF nodes, and compares status, headers, keys, types and enum values."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """Simulated nodes on loopback addresses, in this process, and the members who govern them."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import json

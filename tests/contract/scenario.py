@@ -1,7 +1,5 @@
 """Repeats the scenario of the recordings: a service opens, grows, shrinks, loses quorum and recovers."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import time

@@ -1,7 +1,5 @@
 """Builds open services that have transactions and snapshots."""
 
-from __future__ import annotations
-
 import shutil
 import time
 from pathlib import Path

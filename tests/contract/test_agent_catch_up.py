@@ -1,7 +1,5 @@
 """An agent that missed several recoveries follows a service only with proof. Set CCF_EXECUTABLE to use real nodes."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from dataclasses import replace

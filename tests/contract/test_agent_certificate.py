@@ -1,7 +1,5 @@
 """An Observe agent gives clients the certificate of the open service. Set CCF_EXECUTABLE to use real nodes."""
 
-from __future__ import annotations
-
 import errno
 import time
 from asyncio import to_thread

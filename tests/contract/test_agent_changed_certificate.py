@@ -1,7 +1,5 @@
 """A member corrects or rotates the certificate of its agent."""
 
-from __future__ import annotations
-
 from asyncio import to_thread
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Members behind a load balancer with a dead backend, and behind a CONNECT proxy."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import socket

@@ -1,7 +1,5 @@
 """Witnessing needs no key, so an agent keeps its record while its HSM is down."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from asyncio import to_thread

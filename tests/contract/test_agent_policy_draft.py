@@ -1,7 +1,5 @@
 """`draft-policy` reads a running service."""
 
-from __future__ import annotations
-
 from asyncio import to_thread
 
 import pytest

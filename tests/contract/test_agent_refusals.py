@@ -3,8 +3,6 @@
 Each test then removes the fault, and shows that the same agents open the service.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import shutil

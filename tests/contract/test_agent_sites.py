@@ -1,7 +1,5 @@
 """An agent with the addresses of two sites. Set CCF_EXECUTABLE to use real nodes."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import time

@@ -1,7 +1,5 @@
 """CCF recovers from the volumes that a follower and a restore write from an archive."""
 
-from __future__ import annotations
-
 import shutil
 from asyncio import to_thread
 from contextlib import AsyncExitStack

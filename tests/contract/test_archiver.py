@@ -1,7 +1,5 @@
 """Runs the archiver's process against a node. Set CCF_EXECUTABLE to use real nodes."""
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import subprocess

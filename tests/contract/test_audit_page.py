@@ -1,7 +1,5 @@
 """Runs docs/operate/audit-a-ledger.md on a recovered service. With CCF_EXECUTABLE, the nodes are real."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

@@ -1,7 +1,5 @@
 """Members review a proposal and vote with ballot files. The nodes are real if CCF_EXECUTABLE is set."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

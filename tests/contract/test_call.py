@@ -1,7 +1,5 @@
 """Users call the sample application with `kubectl ccf call`. With CCF_EXECUTABLE, the nodes are real."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import shlex

@@ -1,7 +1,5 @@
 """`app`, `user` and `member` with --url and two members. The nodes are real if CCF_EXECUTABLE is set."""
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """CCF closes and deletes proposals while a member reads or votes. The nodes are real if CCF_EXECUTABLE is set."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import asynccontextmanager
 

@@ -1,7 +1,5 @@
 """Runs every action of the default constitution and checks its effect. Set CCF_EXECUTABLE to use real nodes."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

@@ -1,7 +1,5 @@
 """`stage` judges the files that a killed candidate leaves (rule 21). The nodes are real if CCF_EXECUTABLE is set."""
 
-from __future__ import annotations
-
 import shutil
 
 import pytest

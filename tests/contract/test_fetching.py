@@ -1,7 +1,5 @@
 """Tests the files that `stage` fetches from running nodes before it requests a sender (CCF facts §1.1, §14.3)."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import shutil

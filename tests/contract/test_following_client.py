@@ -1,7 +1,5 @@
 """The example client follows recoveries and reports commits. Set CCF_EXECUTABLE to use real nodes."""
 
-from __future__ import annotations
-
 import asyncio
 import ipaddress
 import ssl

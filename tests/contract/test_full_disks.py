@@ -1,7 +1,5 @@
 """What each simulated release prints on a full disk, and what the operator extracts from it."""
 
-from __future__ import annotations
-
 import errno
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests reading members, proposals and ballots from a running node."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import AsyncIterator
 from pathlib import Path

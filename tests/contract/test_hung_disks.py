@@ -1,7 +1,5 @@
 """From CCF 7.0.19, a node whose ledger write hangs still answers requests, but sends nothing to its peers."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import AsyncIterator, Iterator
 from contextlib import contextmanager

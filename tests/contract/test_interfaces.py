@@ -1,7 +1,5 @@
 """What an interface serves, forwards and redirects (CCF facts §1, §3)."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import ExitStack
 from typing import Any

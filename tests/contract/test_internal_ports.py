@@ -1,7 +1,5 @@
 """What the rendered interfaces refuse. The `nodes` are real if CCF_EXECUTABLE is set."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import AsyncIterator
 from dataclasses import replace

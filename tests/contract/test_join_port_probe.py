@@ -1,7 +1,5 @@
 """A first node closes connections to its join port until its certificate is committed. That shows no policy."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

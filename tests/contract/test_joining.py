@@ -1,7 +1,5 @@
 """Tests when a joiner is trusted, stays pending or aborts (CCF facts §7.1)."""
 
-from __future__ import annotations
-
 import time
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests `keys check` against a running node. Set CCF_EXECUTABLE to use a real one."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

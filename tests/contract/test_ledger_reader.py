@@ -1,7 +1,5 @@
 """Compares the ledger survey with CCF 7's offline reader, for each kind of signature."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Compares our rule for proxy variables with libcurl, which CCF uses to join. All servers are on loopback."""
 
-from __future__ import annotations
-
 import shutil
 import socketserver
 import subprocess

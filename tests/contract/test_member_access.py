@@ -1,7 +1,5 @@
 """What a member reads from a service at a URL (CCF facts §15). Set CCF_EXECUTABLE to use real nodes."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import hashlib

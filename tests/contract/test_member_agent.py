@@ -1,7 +1,5 @@
 """Tests the member agent's I/O against simulated nodes. Its decisions have their own unit tests."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import errno

@@ -1,7 +1,5 @@
 """Checks that the CCF model of the random histories responds like simulated nodes after the same events."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from pathlib import Path

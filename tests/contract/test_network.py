@@ -1,7 +1,5 @@
 """Tests elections, replication, commits, node failures and partitions with three nodes (CCF facts §9)."""
 
-from __future__ import annotations
-
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ec
 

@@ -1,7 +1,5 @@
 """Members, users and agents meet a node with too many pending transactions. Set CCF_EXECUTABLE to use real nodes."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import random

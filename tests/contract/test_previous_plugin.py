@@ -3,8 +3,6 @@
 A plugin ignores status fields that it does not know. If a field is renamed, a member could accept a loss unseen.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import subprocess

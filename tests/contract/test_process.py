@@ -3,8 +3,6 @@
 `test_recorded_endings.py` compares the newest release with real processes.
 """
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import sys

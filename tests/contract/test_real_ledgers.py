@@ -1,7 +1,5 @@
 """Checks that `Recover` on real ledgers has the outcome that `facts.json` records for real nodes."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Compares the simulator's command line, exit codes and ends of logs with recordings of real processes."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

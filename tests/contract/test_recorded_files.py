@@ -3,8 +3,6 @@
 The ledger has two services. `facts.json` names the snapshot of each, and what a real node recovered.
 """
 
-from __future__ import annotations
-
 import json
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Compares the simulator's responses with recordings of real nodes: status, headers, keys, types and enum values."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping
 from functools import cache

@@ -1,7 +1,5 @@
 """Tests disaster recovery from end to end, and its possible outcomes (CCF facts §8)."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from pathlib import Path

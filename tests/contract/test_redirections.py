@@ -1,7 +1,5 @@
 """Members and clients of nodes that redirect writes. Set CCF_EXECUTABLE to use real nodes."""
 
-from __future__ import annotations
-
 import itertools
 
 import pytest

@@ -3,8 +3,6 @@
 The nodes are real if CCF_EXECUTABLE is set, except in the tests that compare versions.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import re

@@ -1,7 +1,5 @@
 """Tests how members renew certificates and replace ledger secrets (CCF facts §6.4, §7.4)."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 import time

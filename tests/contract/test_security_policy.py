@@ -4,8 +4,6 @@ The rules, the output of `kubectl ccf policy template` and the pods are real. Mi
 requests of the container runtime are models: see `virtual_nodes.py`. Nothing here runs on confidential hardware.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import signal

@@ -1,7 +1,5 @@
 """The plugin remembers the service that a member governs. The nodes are real if CCF_EXECUTABLE is set."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import json

@@ -3,8 +3,6 @@
 The nodes are real if CCF_EXECUTABLE is set. The status comes from the model, with the keys of those nodes.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import pytest

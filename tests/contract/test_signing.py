@@ -1,7 +1,5 @@
 """Tests the operator member against a service: signing without a primary, and reading the constitution."""
 
-from __future__ import annotations
-
 import base64
 from pathlib import Path
 from typing import Any

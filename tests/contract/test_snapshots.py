@@ -1,7 +1,5 @@
 """Tests when nodes take snapshots, which ones they can start from, and what they then lack (CCF facts §5, §14)."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 from functools import partial

@@ -1,7 +1,5 @@
 """The member commands with --url, against simulated nodes and without kubectl."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from dataclasses import replace

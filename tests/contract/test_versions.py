@@ -3,8 +3,6 @@
 A test has `inferred` in its name if the behaviour was neither measured nor found in the source of that exact version.
 """
 
-from __future__ import annotations
-
 import logging
 import shutil
 import stat

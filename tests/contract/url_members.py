@@ -1,7 +1,5 @@
 """Runs member commands with --url against the nodes of a sandbox."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

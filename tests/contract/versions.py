@@ -1,7 +1,5 @@
 """The CCF versions that the contract tests compare, and the RPC interfaces of their nodes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 LTS, DEV5, DEV7, FIRST, LATEST = "6.0.28", "7.0.0-dev5", "7.0.0-dev7", "7.0.0", "7.0.34"

@@ -8,8 +8,6 @@ and takes the mounts' sources and options from what the generator expects. It om
 Images are not pulled: both models derive the layers from the image reference.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

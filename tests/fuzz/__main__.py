@@ -3,8 +3,6 @@
 DIRECTORY keeps the corpus of each target between runs, and any input that fails.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import sys

@@ -4,8 +4,6 @@ A target takes any bytes and a scratch directory. It returns whether the parser 
 errors that the parser documents, so any other exception is a finding.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import io

@@ -1,7 +1,5 @@
 """Prints a digest of all plans in each history. Equal output at two commits shows that no decision has changed."""
 
-from __future__ import annotations
-
 import argparse
 import hashlib
 from collections.abc import Callable, Iterator

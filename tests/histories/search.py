@@ -1,7 +1,5 @@
 """The Hypothesis settings for random histories."""
 
-from __future__ import annotations
-
 import os
 
 from hypothesis import HealthCheck, settings

@@ -1,7 +1,5 @@
 """Runs a range of seeded histories, and shortens one that fails."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections import Counter

@@ -1,7 +1,5 @@
 """A recovery that waits for long names a next step, and that step leads to an open service (rule 28)."""
 
-from __future__ import annotations
-
 import json
 import re
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """A step that loses commits comes with a warning, after a step that loses nothing."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.decision import Action

@@ -1,7 +1,5 @@
 """`status`, `check` and `recovery plan` give the operator's account, and the line about unattended recovery is true."""
 
-from __future__ import annotations
-
 import io
 import re
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """An outage fits on one screen, which names each cause once and the step that fits."""
 
-from __future__ import annotations
-
 import copy
 import math
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """The digest of a history is repeatable, and changes with its plans."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from histories import plan_digest

@@ -1,7 +1,5 @@
 """The status and the plugin promise that nothing is lost only if the network's settings keep that promise."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 
 from ccf_operator.api.attempt_status import AttemptPhase

@@ -4,8 +4,6 @@ The other searches repair their faults sooner than that. This one interrupts the
 each wait, it also tries the steps that the status offers without a warning.
 """
 
-from __future__ import annotations
-
 import argparse
 import gc
 from collections import Counter

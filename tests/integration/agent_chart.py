@@ -1,7 +1,5 @@
 """Renders the member agent's chart."""
 
-from __future__ import annotations
-
 import json
 
 import yaml

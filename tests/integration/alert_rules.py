@@ -1,7 +1,5 @@
 """Evaluates the chart's alert rules on given series with promtool."""
 
-from __future__ import annotations
-
 import subprocess
 from typing import Any
 

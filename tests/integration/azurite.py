@@ -1,7 +1,5 @@
 """Azurite, Microsoft's emulator of Azure Blob Storage, with one account and one container."""
 
-from __future__ import annotations
-
 import base64
 import hmac
 import os

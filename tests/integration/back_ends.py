@@ -4,8 +4,6 @@ To add one, write a context manager that starts its server on loopback and yield
 `BACK_ENDS`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, field, replace

@@ -4,8 +4,6 @@ The two programs take turns to copy the same directory to the same S3 server on 
 process. This is not a test. It produces the figures for docs/development/benchmarks.md.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

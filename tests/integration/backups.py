@@ -1,7 +1,5 @@
 """Support for tests that back up a network and then lose its volumes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ccf_operator.model import labels

@@ -1,7 +1,5 @@
 """A real S3 server that stores one bucket in a directory."""
 
-from __future__ import annotations
-
 import ipaddress
 import os
 import socket

@@ -1,7 +1,5 @@
 """Reads PodDisruptionBudgets after the real disruption controller has evaluated them."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Looks up the messages of the CRDs' CEL rules, so that tests name a rule and do not repeat its wording."""
 
-from __future__ import annotations
-
 from ccf_operator.api.cel_rules import RULES
 
 

@@ -1,7 +1,5 @@
 """A control plane for the whole session, a namespace and a gateway for each test."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

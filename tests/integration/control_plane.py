@@ -3,8 +3,6 @@
 There is no scheduler or kubelet.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import secrets

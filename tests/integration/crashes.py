@@ -1,7 +1,5 @@
 """An operator that is killed at chosen steps."""
 
-from __future__ import annotations
-
 import asyncio
 
 from integration.world.operators import RunningOperator

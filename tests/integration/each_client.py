@@ -4,8 +4,6 @@ Usage: each_client.py CASES, a JSON list of objects with `url`, `authority` (a f
 goes to the path /INDEX/CLIENT. The program prints the errors as JSON, and the test's server records what arrives.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """A proxy between the backup program and a real S3 server. It forwards every request unless a test injects a fault."""
 
-from __future__ import annotations
-
 import http.client
 import threading
 from collections.abc import Callable, Iterator

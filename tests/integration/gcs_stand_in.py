@@ -8,8 +8,6 @@ differs, as far as backups need it: bearer tokens, `x-goog-if-generation-match: 
 of a missing object. It shows that the client works end to end, but not that Google's service behaves in this way.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import time

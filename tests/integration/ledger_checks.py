@@ -1,7 +1,5 @@
 """Reads the results of scrubbing from a network's status."""
 
-from __future__ import annotations
-
 from integration.world.network_watch import NetworkWatch
 
 

@@ -1,7 +1,5 @@
 """Manifests that the tests start from."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from integration.world.images import program

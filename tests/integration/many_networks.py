@@ -11,8 +11,6 @@ The API server, kubelets and CCF nodes are those of the integration tests. The n
 one network, and share its nodes. This is not a test. It produces the figures for docs/reference/performance.md.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import gc

@@ -1,7 +1,5 @@
 """A MinIO server on loopback, with the same credentials and bucket as the server in `bucket.py`."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import socket

@@ -1,7 +1,5 @@
 """Small HTTP servers on loopback: one that answers with a function, and a forward proxy."""
 
-from __future__ import annotations
-
 import base64
 import http.client
 import select

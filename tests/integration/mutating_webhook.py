@@ -1,7 +1,5 @@
 """A real mutating admission webhook on loopback, for the pods of one namespace."""
 
-from __future__ import annotations
-
 import base64
 import json
 import ssl

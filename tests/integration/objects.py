@@ -1,7 +1,5 @@
 """Creates objects for tests of the whole operator, and waits for the operator to act on them."""
 
-from __future__ import annotations
-
 import asyncio
 import datetime
 import time

@@ -1,7 +1,5 @@
 """Creates certificates without key identifiers or key usage, as older EKS clusters have."""
 
-from __future__ import annotations
-
 import ipaddress
 import ssl
 from dataclasses import dataclass

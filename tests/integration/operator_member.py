@@ -1,7 +1,5 @@
 """Support for tests in which the network has an operator member."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Runs the operator as a separate process, as in a pod except that it uses a kubeconfig."""
 
-from __future__ import annotations
-
 import os
 import signal
 import socket

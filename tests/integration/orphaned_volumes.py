@@ -1,7 +1,5 @@
 """Support for tests in which a network is deleted and recreated, and finds its old volumes."""
 
-from __future__ import annotations
-
 import contextlib
 
 from ccf_operator.model import labels

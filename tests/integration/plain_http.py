@@ -1,7 +1,5 @@
 """An HTTP client for the health and metrics ports of an operator under test."""
 
-from __future__ import annotations
-
 import ssl
 
 import httpx

@@ -9,8 +9,6 @@ A ledger of MEGABYTES is then surveyed twice, as a candidate does. This is not a
 docs/development/benchmarks.md.
 """
 
-from __future__ import annotations
-
 import itertools
 import os
 import resource

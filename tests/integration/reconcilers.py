@@ -1,7 +1,5 @@
 """Builds a reconciler whose decision a test supplies."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Support for tests that roll out a new image."""
 
-from __future__ import annotations
-
 from ccf_operator.api.rollout_status import RolloutPhase
 from integration.world.network_watch import NetworkWatch
 

@@ -1,7 +1,5 @@
 """Detects when an operator treats a network as idle."""
 
-from __future__ import annotations
-
 import asyncio
 
 from integration.world.operators import RunningOperator

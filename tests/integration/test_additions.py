@@ -1,7 +1,5 @@
 """The API server accepts the additions to a node, and refuses those that could harm it."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests recovering a network from only its volumes, with the real operator and running nodes."""
 
-from __future__ import annotations
-
 from integration.orphaned_volumes import adoptable_volumes, collect_garbage, create_again
 from integration.world.network_watch import NetworkWatch
 from integration.world.world import World

@@ -1,7 +1,5 @@
 """Tests failures of the winner (CCF facts §8.8) that `e2e/scenarios/test_after_the_choice.py` does not cover."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests what the member agent's chart renders, with the real Helm and the real API server."""
 
-from __future__ import annotations
-
 import json
 import shutil
 

@@ -1,7 +1,5 @@
 """Runs the real agent with the arguments and the files of the pod that its chart renders."""
 
-from __future__ import annotations
-
 import re
 import socket
 import sys

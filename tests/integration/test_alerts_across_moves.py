@@ -1,7 +1,5 @@
 """Tests with promtool that each alert about a network or a backup survives a change of the operator's pod."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The operator creates no pod with a Secret that the chart value `allowedSecrets` does not allow."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests recoveries while the API server fails in various ways."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import itertools

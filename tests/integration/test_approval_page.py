@@ -1,7 +1,5 @@
 """Runs the commands of the runbooks README.md, quorum-suspected.md and approval-required.md on a running network."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 

@@ -1,7 +1,5 @@
 """Runs the Argo CD health checks in Argo CD's own interpreter, on every kind."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests the alerts for outages and repeated failures with promtool, on the metrics of simulated networks."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 import pytest

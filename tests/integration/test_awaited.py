@@ -1,7 +1,5 @@
 """ConfigMaps that networks wait for, on a real API server."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ccf_operator.controller.networks.awaited_config_maps import AT_ONCE, AwaitedConfigMaps

@@ -1,7 +1,5 @@
 """Lists backups with the plugin, from real storage and without CCFBackups."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

@@ -1,7 +1,5 @@
 """Tests which backup locations the API server accepts, in each of the three resources that have one."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api import backup_location

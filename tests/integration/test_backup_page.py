@@ -1,7 +1,5 @@
 """Follows the pages that set up, take and restore backups, with a running network and an S3 server."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from pathlib import Path

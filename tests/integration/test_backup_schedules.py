@@ -1,7 +1,5 @@
 """What a real API server accepts as a schedule, and what a running operator reports about one."""
 
-from __future__ import annotations
-
 import json
 
 import httpx

@@ -1,7 +1,5 @@
 """Tests backups, from creating a CCFBackup to restoring a network from it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests node failures and recoveries during a backup to a real S3 server."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from base64 import b64encode

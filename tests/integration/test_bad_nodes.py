@@ -1,7 +1,5 @@
 """Nodes that hang, are slow, send invalid data or change identity must neither block nor trigger a recovery."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.model import labels

@@ -1,7 +1,5 @@
 """Tests object storage that needs more than a Secret: a private CA, workload identity or Object Lock."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

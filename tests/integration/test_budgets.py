@@ -1,7 +1,5 @@
 """Tests PodDisruptionBudgets with the real disruption controller. Only one Kubernetes node can drain at a time."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

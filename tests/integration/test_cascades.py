@@ -1,7 +1,5 @@
 """Tests deleting a network with different cascade modes, with the real garbage collector."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

@@ -1,7 +1,5 @@
 """Follows the pages about applications, users and members on a network with the default constitution."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 

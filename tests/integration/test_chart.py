@@ -1,7 +1,5 @@
 """Tests what the operator's chart renders, and what its RBAC permissions allow and deny."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

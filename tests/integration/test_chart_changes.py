@@ -1,7 +1,5 @@
 """Tests routine changes to a release, and names that YAML would not read as strings, with Helm and an API server."""
 
-from __future__ import annotations
-
 import json
 import re
 

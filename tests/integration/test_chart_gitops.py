@@ -1,7 +1,5 @@
 """The charts render what Flux and Argo CD need: no drift, no needless restart, and no dangerous prune."""
 
-from __future__ import annotations
-
 import json
 import shutil
 

@@ -1,7 +1,5 @@
 """An upgrade needs no permission for admission policies, unless the release already has them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import dataclass

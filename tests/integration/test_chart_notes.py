@@ -1,7 +1,5 @@
 """The notes that Helm prints after an installation."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The chart in a namespace that assigns user IDs and denies traffic by default."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Runs `kubectl ccf check` against the real API server, as docs/operate/check-a-cluster.md shows it."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 

@@ -1,7 +1,5 @@
 """Tests the tasks of members and administrators on a running network, with only `kubectl` and `kubectl ccf`."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 import json

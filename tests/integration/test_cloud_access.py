@@ -3,8 +3,6 @@
 Every server, token service and proxy is a process or a mock on loopback, and each client gets its address explicitly.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import json

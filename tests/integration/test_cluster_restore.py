@@ -1,7 +1,5 @@
 """Restores a cluster's backup objects and its network after both were lost."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.model import labels

@@ -1,7 +1,5 @@
 """A real API server validates `spec.objectMetadata`, and admits the operator's objects under common policies."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

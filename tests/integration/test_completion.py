@@ -1,7 +1,5 @@
 """Tests shell completion for `kubectl ccf` through kubectl's own completion command."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Callable
 from typing import Any

@@ -4,8 +4,6 @@ All servers listen on loopback. Go never uses a proxy for a loopback address, so
 0.0.0.0, which Linux routes to this computer.
 """
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

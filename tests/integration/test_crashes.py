@@ -1,7 +1,5 @@
 """Kills the operator after every kind of write, and in every phase of a recovery."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

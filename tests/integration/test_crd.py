@@ -1,7 +1,5 @@
 """Tests the CCFNetwork CRD on a real API server: defaults, validation, subresources and columns."""
 
-from __future__ import annotations
-
 import copy
 import json
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Helm changes the CRD before the new operator runs, so today's CRD must keep what earlier releases stored."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 

@@ -1,7 +1,5 @@
 """Follows docs/get-started/create-a-network.md against a real API server."""
 
-from __future__ import annotations
-
 import json
 
 from ccf_operator.api.spec import CCFNetworkSpec

@@ -1,7 +1,5 @@
 """Tests which recovery decisions a real API server accepts, and that the operator answers them immediately."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from collections.abc import Callable

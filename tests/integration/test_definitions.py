@@ -1,7 +1,5 @@
 """Tests the operator with CRDs that are late, outdated, missing fields or deleted. It uses a separate API server."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import AsyncIterator, Iterator

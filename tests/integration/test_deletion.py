@@ -1,7 +1,5 @@
 """Tests deleting networks under difficult conditions. The operator's finalizers must never block it permanently."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

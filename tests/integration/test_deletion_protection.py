@@ -1,7 +1,5 @@
 """A real API server enforces the chart's deletion policies, and the real namespace controller deletes namespaces."""
 
-from __future__ import annotations
-
 import io
 import json
 import os

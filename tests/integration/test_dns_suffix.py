@@ -1,7 +1,5 @@
 """Running simulated nodes move from cluster DNS to a zone that external-dns manages."""
 
-from __future__ import annotations
-
 import socket
 
 import pytest

@@ -1,7 +1,5 @@
 """Follows docs/operate/drain-nodes.md, with and without an operator member."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from pathlib import Path

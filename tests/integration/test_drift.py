@@ -1,7 +1,5 @@
 """The operator immediately reverts external changes to the objects that it has applied."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import aclosing

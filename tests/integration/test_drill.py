@@ -1,7 +1,5 @@
 """Runs `kubectl ccf drill` against the real API server, with simulated nodes."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

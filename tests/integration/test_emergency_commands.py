@@ -1,7 +1,5 @@
 """Replays a Flux reconcile after an administrator has changed a network by hand."""
 
-from __future__ import annotations
-
 import asyncio
 
 from ccf_operator.model.command_lines import NetworkCommands

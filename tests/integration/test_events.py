@@ -1,7 +1,5 @@
 """Tests events that the API server refuses."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from pathlib import Path

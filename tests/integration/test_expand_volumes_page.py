@@ -1,7 +1,5 @@
 """Follows docs/operate/expand-volumes.md on a running network."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, suppress

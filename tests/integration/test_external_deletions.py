@@ -1,7 +1,5 @@
 """Tests deleting objects that a network depends on, with the real controllers. No operator action may lose data."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

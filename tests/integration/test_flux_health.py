@@ -1,7 +1,5 @@
 """Evaluates the Flux health expressions with the API server's CEL interpreter, as the validation rules of a CRD."""
 
-from __future__ import annotations
-
 import json
 import re
 

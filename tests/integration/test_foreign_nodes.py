@@ -1,7 +1,5 @@
 """A real operator with its own member, and a node that an administrator joins by hand."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import AsyncIterator

@@ -1,7 +1,5 @@
 """The gateway against a real API server."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from pathlib import Path

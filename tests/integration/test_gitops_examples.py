@@ -1,7 +1,5 @@
 """Builds examples/flux and examples/argocd as their READMEs describe. `make e2e-gitops` runs the real tools on them."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

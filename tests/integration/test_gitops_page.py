@@ -1,7 +1,5 @@
 """Runs the commands of docs/operate/gitops.md."""
 
-from __future__ import annotations
-
 import json
 
 from ccf_operator.kube.gateway import Gateway

@@ -1,7 +1,5 @@
 """A real API server admits helper pods wherever it admits nodes, and its refusals get the right reason."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.node_status import Command

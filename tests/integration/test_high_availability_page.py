@@ -1,7 +1,5 @@
 """Follows docs/operate/high-availability.md, and checks that resharding keeps the pods of every network."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """Follows docs/operate/hsm-keys.md on a running network, with keys in SoftHSM."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import subprocess

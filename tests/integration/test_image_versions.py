@@ -1,7 +1,5 @@
 """Tests networks without `spec.ccfVersion`, for which the operator reads the version from the image."""
 
-from __future__ import annotations
-
 import pytest
 
 from integration.world.world import World

@@ -1,7 +1,5 @@
 """install.yaml matches the chart, a real API server accepts it, and the demo leaves such an installation alone."""
 
-from __future__ import annotations
-
 import io
 import json
 

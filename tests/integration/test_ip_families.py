@@ -1,7 +1,5 @@
 """Tests the Services against API servers that prefer IPv6 or have only IPv6."""
 
-from __future__ import annotations
-
 import json
 import uuid
 from unittest.mock import Mock

@@ -1,7 +1,5 @@
 """Runs the real kstatus library, as Flux does, on every kind."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from pathlib import Path

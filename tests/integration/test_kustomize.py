@@ -1,7 +1,5 @@
 """Builds an overlay of the directory from `init` with the real Kustomize."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests effects that are applied late, after another operator has changed the state that they were based on."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import UTC, datetime

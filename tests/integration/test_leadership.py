@@ -1,7 +1,5 @@
 """Tests leader election between several operators that have the chart's RBAC permissions."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

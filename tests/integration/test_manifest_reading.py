@@ -1,7 +1,5 @@
 """The plugin and the real kubectl get the same values from a manifest."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 

@@ -1,7 +1,5 @@
 """Networks that cannot start must not delay the recovery of another network."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 

@@ -1,7 +1,5 @@
 """Tests the settings of the Services, and a name conflict, against a real API server."""
 
-from __future__ import annotations
-
 from integration.objects import until
 from integration.steady_state import until_network_idle
 from integration.world.world import World

@@ -1,7 +1,5 @@
 """No pod gets the Secret of an operator member. The operator has the chart's RBAC permissions on a real API server."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from contextlib import suppress
 from dataclasses import replace

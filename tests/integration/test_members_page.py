@@ -1,7 +1,5 @@
 """Follows docs/operate/member-tasks.md and renew-certificates.md on a running network with two members."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import AsyncIterator

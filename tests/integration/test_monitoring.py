@@ -1,7 +1,5 @@
 """Tests the operator's metrics and the alerts of both charts with a real Prometheus and a real Alertmanager."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Tests that the NetworkPolicy is created, follows the spec, and is deleted when disabled, on a real API server."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tests the deadlines for pods that do not finish starting."""
 
-from __future__ import annotations
-
 import threading
 from typing import Any
 

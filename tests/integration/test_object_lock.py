@@ -1,7 +1,5 @@
 """Buckets with Object Lock, and the errors that only a real S3 server produces. These tests need no API server."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import uuid

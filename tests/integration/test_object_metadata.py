@@ -1,7 +1,5 @@
 """A running operator gives all objects of a network `spec.objectMetadata`, and a change replaces no node."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 

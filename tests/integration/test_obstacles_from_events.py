@@ -1,7 +1,5 @@
 """Pod and PVC problems that only Events report appear in the status, and are cleared when they are resolved."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

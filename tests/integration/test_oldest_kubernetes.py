@@ -3,8 +3,6 @@
 Its fields and its estimates of CEL costs differ from those of newer ones. KUBERNETES_VERSION selects another version.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -3,8 +3,6 @@
 No kubelet runs here, so pods stay as they were created and no node responds.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from functools import partial

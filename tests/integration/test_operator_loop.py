@@ -1,7 +1,5 @@
 """Tests one reconcile against a real API server: what it reads and writes, and in which order."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import json

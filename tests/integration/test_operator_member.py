@@ -1,7 +1,5 @@
 """Tests the operator member with real Secrets, RBAC and signatures, and with variants of the test constitution."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import subprocess

@@ -1,7 +1,5 @@
 """Follows docs/operate/operator-member.md on a running network that uses the default constitution."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterator
 from pathlib import Path

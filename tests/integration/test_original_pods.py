@@ -1,7 +1,5 @@
 """On a real API server, the operator confirms the helper pods that it creates, and no others."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.controller.orphaned_pods import OrphanedPods

@@ -1,7 +1,5 @@
 """Tests a status that is older than the volumes and pods, with the real operator, API server and running nodes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ccf_operator.model import labels

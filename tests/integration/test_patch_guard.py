@@ -4,8 +4,6 @@ KUBERNETES_VERSION=1.30 runs these tests on the oldest version that has admissio
 MutatingAdmissionPolicies need 1.34 or later.
 """
 
-from __future__ import annotations
-
 import asyncio
 import copy
 import json

@@ -1,7 +1,5 @@
 """An archive in a MinIO bucket whose Object Lock preserves deleted and overwritten objects."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from uuid import uuid4

@@ -1,7 +1,5 @@
 """Compares the operator's choice of a proxy with Go's. No test here opens a connection."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 

@@ -1,7 +1,5 @@
 """Under the real kube-scheduler, an idle network uses a zone that becomes available."""
 
-from __future__ import annotations
-
 import pytest
 
 from integration.operator_member import SECRET, usable

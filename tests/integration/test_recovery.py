@@ -1,7 +1,5 @@
 """Tests a complete recovery with the real operator, a real API server and running nodes."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.model import labels

@@ -1,7 +1,5 @@
 """Tests requests that the API server refuses because of a policy, an unavailable webhook, a quota or overload."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from contextlib import asynccontextmanager

@@ -1,7 +1,5 @@
 """Follows docs/operate/rehearse-a-recovery.md on a running network."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests running pods that a kubelet rejects. They are `Failed` without container statuses, but keep running."""
 
-from __future__ import annotations
-
 from integration.world.world import World
 from support.required_actions import required
 

@@ -1,7 +1,5 @@
 """Tests certificate renewals by the operator member, and backups while one of its proposals waits for votes."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 

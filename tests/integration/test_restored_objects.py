@@ -1,7 +1,5 @@
 """Tests restored objects that have no owner reference, or that refer to a deleted CCFNetwork."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The gateway recognizes each way in which a real API server refuses or rewrites the update of a node's pod."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.obstacle_status import ObstacleReason

@@ -1,7 +1,5 @@
 """Tests image rollouts, in which running nodes are replaced while clients keep writing."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """Tests the verification of ledgers alongside the nodes that write them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

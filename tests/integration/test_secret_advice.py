@@ -1,7 +1,5 @@
 """Runs the command that the status offers for a refused login against a real API server."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

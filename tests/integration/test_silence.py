@@ -1,7 +1,5 @@
 """Tests nodes that run but are unreachable. The operator reports the problem and stops no node."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests long ledgers. Nodes start from snapshots, but every volume still holds the complete ledger."""
 
-from __future__ import annotations
-
 import shutil
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests a recovery of a healthy service that an administrator starts. All committed entries must survive."""
 
-from __future__ import annotations
-
 import asyncio
 
 from ccf_operator.runtime.cancellation import cancel_and_wait

@@ -1,7 +1,5 @@
 """An idle network causes no API requests, but the operator still detects changes."""
 
-from __future__ import annotations
-
 from itertools import takewhile
 
 from integration.steady_state import until_network_idle

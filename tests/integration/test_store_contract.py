@@ -1,7 +1,5 @@
 """What backups need from storage. Every test runs against every back end in `back_ends.py`, without an API server."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import uuid

@@ -1,7 +1,5 @@
 """Tests object storage that fails during a backup. The cause is reported, and the next attempt resumes the upload."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Tests the traces that a collector receives from the operator."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests two operators that run at the same time, as during a rollout. They may cause delays, but no damage."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Follows docs/operate/upgrade-ccf.md on a running network with one member."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """If the API server admits `objectMetadata`, it also admits the pods of the next recovery."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 

@@ -1,7 +1,5 @@
 """Tests `kubectl wait` on network statuses that a real API server has stored."""
 
-from __future__ import annotations
-
 import json
 from subprocess import CompletedProcess
 from typing import Any

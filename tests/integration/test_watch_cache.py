@@ -1,7 +1,5 @@
 """The operator uses the watch cache only to confirm that a network is idle."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

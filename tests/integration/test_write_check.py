@@ -1,7 +1,5 @@
 """The operator reads the platform of running nodes, and checks their volumes from outside their RuntimeClass."""
 
-from __future__ import annotations
-
 import uuid
 
 

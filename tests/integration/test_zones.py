@@ -1,7 +1,5 @@
 """Under the real kube-scheduler, rollouts keep one node in each zone."""
 
-from __future__ import annotations
-
 import pytest
 
 from integration.operator_member import SECRET, usable

@@ -1,7 +1,5 @@
 """Admission webhooks that delay, refuse or change the operator's writes. The chart's patch guard is installed."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from enum import Enum, auto

@@ -3,8 +3,6 @@
 The model keeps its own record of what each agent saw and signed. The invariants use that record, and raise `Violation`.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """A model of the pods that use an archive. They run the real log and the real claim over the model's ledgers."""
 
-from __future__ import annotations
-
 import hashlib
 import pickle
 from contextlib import suppress

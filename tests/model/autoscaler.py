@@ -1,7 +1,5 @@
 """An autoscaler that adds a host for each pending pod, and removes empty hosts."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 

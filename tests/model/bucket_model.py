@@ -1,7 +1,5 @@
 """A bucket in memory, whose connections can fail, lose responses and delay uploads."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from datetime import UTC, datetime

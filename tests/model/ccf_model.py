@@ -3,8 +3,6 @@
 Entries are signed by default. The model is independent of the operator's decisions, and follows CCF facts §7 to §9.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """A managed cluster. It replaces its hosts in every upgrade, and its disks belong to a zone instead of a host."""
 
-from __future__ import annotations
-
 import copy
 import json
 from collections import Counter

@@ -1,7 +1,5 @@
 """The members of a simulated network, and their open proposals."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from ccf_operator.ccf.governance.messages import Action

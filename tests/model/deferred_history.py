@@ -1,7 +1,5 @@
 """Histories of a scrubbed network with snapshots, whose candidates can leave older files to a later scrub."""
 
-from __future__ import annotations
-
 import copy
 import json
 from datetime import datetime

@@ -3,8 +3,6 @@
 The faulty responses go through the operator's real reader, so the history sees what the operator would make of them.
 """
 
-from __future__ import annotations
-
 import copy
 import json
 from dataclasses import dataclass, replace

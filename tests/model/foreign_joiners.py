@@ -1,7 +1,5 @@
 """A history in which pods outside the network join its unopened services, and members act only when they are asked."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Histories of a network with an operator member, which proposes all node changes."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Networks for the histories with hangs, and an operator that runs while their timers expire."""
 
-from __future__ import annotations
-
 import copy
 import math
 from collections import Counter

@@ -1,7 +1,5 @@
 """Simulates a network's history: reconciles, faults, and client and member actions, with invariant checks."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """A model of the probe pods that read the CCF version of an image."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """A model of the logs from which the operator learns the IDs and the errors of joiners."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from ccf_operator.api.ccf_settings import LogLevel

@@ -1,7 +1,5 @@
 """A model of Kubernetes with failing hosts, disconnected kubelets, PVCs, a scheduler, and pods with finalizers."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace

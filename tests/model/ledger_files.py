@@ -1,7 +1,5 @@
 """The committed files on a volume, and those that a joiner keeps. In the model, each file has one entry."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from ccf_operator.api.node_status import LedgerHistory

@@ -1,7 +1,5 @@
 """Admission rules against the parts of a pod that prefer a host or a zone. The operator's own code meets them."""
 
-from __future__ import annotations
-
 import json
 from enum import Enum
 from typing import TYPE_CHECKING

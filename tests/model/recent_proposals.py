@@ -1,7 +1,5 @@
 """CCF's checks of a proposal's time, which the operator's own client meets in every history."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from types import SimpleNamespace
 

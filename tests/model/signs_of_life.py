@@ -1,7 +1,5 @@
 """Models the nodes that run after their hosts were declared lost: how the operator sees them, and who stops them."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The history of a network that has an archive. Sites that share a bucket also share its clock."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Backs up the objects and the volumes of a site, and restores them into an empty cluster, as Velero does."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from dataclasses import dataclass, replace
 

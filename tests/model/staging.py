@@ -1,7 +1,5 @@
 """Gives every new node of a history a staging pod, without the other effects of `spec.confidential`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from unittest.mock import patch

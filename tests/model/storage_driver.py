@@ -1,7 +1,5 @@
 """A storage driver with the faults of a cloud's: disks that expand slowly or not at all, and hosts at their limit."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Histories of a network that changes its CCF release. Its snapshots record which release created them."""
 
-from __future__ import annotations
-
 import copy
 import json
 from datetime import datetime

@@ -1,7 +1,5 @@
 """A simulated network for tests that span many reconciles. Tests refer to its pods and PVCs by name."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, MutableMapping
 from dataclasses import dataclass
 from datetime import datetime

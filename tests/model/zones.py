@@ -1,7 +1,5 @@
 """A cluster with zones, whose scheduler honors the rendered scheduling terms and otherwise crowds one zone."""
 
-from __future__ import annotations
-
 import copy
 from collections import Counter
 from dataclasses import replace

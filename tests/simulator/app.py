@@ -1,7 +1,5 @@
 """The `/app` frontend, which serves the JavaScript application that members installed with set_js_app."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 import ssl

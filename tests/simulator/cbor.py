@@ -1,7 +1,5 @@
 """The subset of CBOR that COSE messages and receipts need: definite lengths and no floats."""
 
-from __future__ import annotations
-
 from typing import Any
 
 

@@ -1,7 +1,5 @@
 """`js_generic --config FILE`: a node process with CCF's command line (CCF facts §3, §10)."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import json

@@ -1,7 +1,5 @@
 """Parses a node's configuration file, and rejects what CCF rejects (CCF facts §3)."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Evaluates a constitution: validate, resolve, apply (CCF facts §6.3)."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Mapping
 from typing import Any

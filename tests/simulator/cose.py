@@ -1,7 +1,5 @@
 """Decodes and verifies the COSE_Sign1 messages that members send (CCF facts §6.1)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

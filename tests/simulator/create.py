@@ -1,7 +1,5 @@
 """Writes the first transaction of a new or recovered service (CCF facts §2, §8.2)."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from pathlib import Path

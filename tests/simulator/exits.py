@@ -1,7 +1,5 @@
 """The exit codes and final output of a node process (CCF facts §10)."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

@@ -9,8 +9,6 @@ The phases are "listening", "replaying" (after the first batch), "recovered" (th
 written yet), "created", "joined", "private" (private recovery begins) and "opening" (before the service reopens).
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import time

@@ -1,7 +1,5 @@
 """Serves snapshots and ledger chunks over HTTP, on interfaces that enable the feature (CCF facts §1.1, §14.3)."""
 
-from __future__ import annotations
-
 import base64
 import re
 from hashlib import sha256

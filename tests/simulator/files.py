@@ -1,7 +1,5 @@
 """Creates files as a CCF node does. From CCF 7.0.5, only the node's own user can access them."""
 
-from __future__ import annotations
-
 import errno
 import os
 from collections.abc import Iterator

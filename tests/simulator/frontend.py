@@ -1,7 +1,5 @@
 """Handles the HTTP requests on an interface: routing, forwarding and session consistency (CCF facts §1)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """`/gov/members/state-digests`, where members acknowledge the state and become active (CCF facts §6, §6.3)."""
 
-from __future__ import annotations
-
 import base64
 
 from simulator import shares

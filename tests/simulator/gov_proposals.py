@@ -1,7 +1,5 @@
 """Proposals and ballots: `/gov/members/proposals` (CCF facts §6, §6.3, §0.15-0.17)."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 from typing import Any

@@ -1,7 +1,5 @@
 """`/gov/recovery`, where members fetch and submit recovery shares (CCF facts §6, §8.2)."""
 
-from __future__ import annotations
-
 import base64
 
 from simulator import shares

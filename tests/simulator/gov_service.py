@@ -1,7 +1,5 @@
 """`/gov/service`, the information about a service that anyone can read (CCF facts §6)."""
 
-from __future__ import annotations
-
 import base64
 import json
 from typing import Any

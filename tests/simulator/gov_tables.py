@@ -1,7 +1,5 @@
 """The governance tables of the store, with CCF's names and encodings (CCF facts §4.5, §6.6)."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Iterator

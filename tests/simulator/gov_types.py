@@ -1,7 +1,5 @@
 """The interface between governance and the node: requests, responses and the node's hooks (CCF facts §6)."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

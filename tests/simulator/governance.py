@@ -1,7 +1,5 @@
 """The `/gov` frontend, which serves members' signed messages and queries (CCF facts §6, api-version 2024-07-01)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """An HTTP/1.1 server and client over asyncio streams. A node uses the client to call other nodes."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

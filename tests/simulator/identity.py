@@ -1,7 +1,5 @@
 """Keys and certificates for nodes and services, in the same form as CCF's (CCF facts §3, §7.4)."""
 
-from __future__ import annotations
-
 import datetime
 import hashlib
 import ipaddress

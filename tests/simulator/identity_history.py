@@ -3,8 +3,6 @@
 The node's state holds the identity of the previous service. The node reads all older ones from the ledger, once.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Mapping

@@ -3,8 +3,6 @@
 As in CCF, each `Script` has its own QuickJS context, so no state survives from one evaluation to the next.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import json

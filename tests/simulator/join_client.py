@@ -1,7 +1,5 @@
 """The client side of joining: a new node repeats its request until it is trusted or refused (CCF facts §7.1)."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

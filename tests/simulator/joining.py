@@ -1,7 +1,5 @@
 """The service side of joining: `POST /node/join` (CCF facts §7.1)."""
 
-from __future__ import annotations
-
 import base64
 import time
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """The replicated key-value store of a node: versions, rollback, compaction, transactions (CCF facts §4.5)."""
 
-from __future__ import annotations
-
 import json
 from bisect import bisect_right
 from collections.abc import Iterator, Mapping, Sequence

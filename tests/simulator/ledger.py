@@ -1,7 +1,5 @@
 """A node's ledger directory, which implements CCF's host ledger on real files (CCF facts §4)."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """Ledger secrets: AES-256-GCM of the private domain, commit evidence, wrapping of secrets (CCF facts §6.6, §8.2)."""
 
-from __future__ import annotations
-
 import hmac
 import os
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Reads, writes, truncates and renames one ledger chunk file as CCF does (CCF facts §4.1, §4.2)."""
 
-from __future__ import annotations
-
 import logging
 import os
 import re

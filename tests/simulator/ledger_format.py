@@ -11,8 +11,6 @@ A chunk file consists of the 8-byte offset of its position table (0 while the fi
 table of 32-bit entry positions. All numbers are little-endian.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

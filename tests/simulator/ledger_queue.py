@@ -6,8 +6,6 @@ therefore sends nothing to its peers, but still receives their messages and answ
 A request that reads the ledger waits for the disk, and blocks the whole node. In CCF, it blocks another worker.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable

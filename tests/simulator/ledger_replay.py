@@ -1,7 +1,5 @@
 """Replays a ledger into a store, for the public replay of `Recover` and private recovery (CCF facts §4.3, §8.2)."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """A node's links to other nodes. A test can cut a link to drop its messages, as a network partition does."""
 
-from __future__ import annotations
-
 import asyncio
 
 from simulator.ledger import LedgerDirectory

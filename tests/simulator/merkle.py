@@ -1,7 +1,5 @@
 """CCF's Merkle tree over the ledger, and the signature transactions that sign its root."""
 
-from __future__ import annotations
-
 import base64
 import json
 from enum import Enum

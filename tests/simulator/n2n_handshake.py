@@ -9,8 +9,6 @@ certificate's key. The service must have endorsed the certificate. A proof is a 
 Expired certificates are accepted (CCF facts §7.4).
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import secrets

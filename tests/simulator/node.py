@@ -1,7 +1,5 @@
 """A simulated CCF node. One `SimulatedNode` stands for one node process, and many can share an event loop."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import contextlib

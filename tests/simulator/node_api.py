@@ -1,7 +1,5 @@
 """The `/node` frontend, where a node reports on itself and its service (CCF facts §1)."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """A request under `/node`, and what the endpoints need from the node (CCF facts §1)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Protocol
 from urllib.parse import parse_qsl

@@ -1,7 +1,5 @@
 """Reads and writes the service's nodes table, which determines the consensus configuration (CCF facts §2, §7)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

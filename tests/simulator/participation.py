@@ -1,7 +1,5 @@
 """A node's work within a service: running consensus over the replica, signing, and cleaning up retired nodes."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping
 from random import Random

@@ -1,7 +1,5 @@
 """A primary removes the rows of Pending nodes that have stopped sending join requests (CCF 7.0.16)."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 

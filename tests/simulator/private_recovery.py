@@ -1,7 +1,5 @@
 """The steps from recovered ledger secrets to an open service (CCF facts §8.2, §8.8)."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from typing import TYPE_CHECKING

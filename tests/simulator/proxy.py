@@ -1,7 +1,5 @@
 """Connects as libcurl does for an `https` URL: through the environment's proxy, unless the host is exempt."""
 
-from __future__ import annotations
-
 import asyncio
 import ipaddress
 import ssl

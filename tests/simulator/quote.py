@@ -1,7 +1,5 @@
 """Attestation on the Virtual platform, where a quote is an unsigned claim (CCF facts §3, "Platform")."""
 
-from __future__ import annotations
-
 import base64
 import functools
 import hashlib

@@ -14,8 +14,6 @@ CCF differs from textbook Raft in these ways:
 - From 7.0.0-dev10, a node that becomes a follower keeps its unsigned entries (`keeps_unsigned`).
 """
 
-from __future__ import annotations
-
 import enum
 from collections import deque
 from collections.abc import Callable, Collection, Mapping, Sequence

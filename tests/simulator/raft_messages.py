@@ -1,7 +1,5 @@
 """The consensus messages between nodes, and their wire format."""
 
-from __future__ import annotations
-
 import json
 import struct
 from dataclasses import asdict, dataclass

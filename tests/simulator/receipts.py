@@ -1,7 +1,5 @@
 """Receipts: proof that a committed transaction is in the ledger (CCF facts §1.1)."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Mapping

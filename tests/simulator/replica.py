@@ -1,7 +1,5 @@
 """One node's copy of the store and the ledger. It notifies the node about applied and committed entries."""
 
-from __future__ import annotations
-
 import json
 from collections import deque
 from collections.abc import Collection, Mapping, Sequence

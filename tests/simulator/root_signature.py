@@ -1,7 +1,5 @@
 """The service's COSE signatures over the ledger's root, and the receipts built from them (CCF facts §4.5, §14.2)."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ A schema maps each key to the schema of its value. A key that ends in "!" is req
 in `Open` objects, where CCF tolerates them. `versions` lists which versions know which keys.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cache

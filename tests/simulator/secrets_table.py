@@ -1,7 +1,5 @@
 """Distributes ledger secrets to the trusted nodes, encrypted separately for each node (CCF facts §8.2, §8.8)."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Opens a service, either when it is new or after a recovery (CCF facts §2, §8.2)."""
 
-from __future__ import annotations
-
 from simulator import shares
 from simulator.gov_tables import (
     PREVIOUS_SERVICE_IDENTITY,

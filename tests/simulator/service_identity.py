@@ -1,7 +1,5 @@
 """The service's key and its current certificate, as every trusted node holds them."""
 
-from __future__ import annotations
-
 import datetime
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The chain of services in a ledger. Each service is endorsed by the one that recovered it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

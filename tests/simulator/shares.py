@@ -8,8 +8,6 @@ Each earlier ledger secret is encrypted with the next one, so the latest secret 
 derivation and encodings match CCF's.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import os

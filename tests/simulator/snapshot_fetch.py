@@ -1,7 +1,5 @@
 """Fetching the newest snapshot of a service from one of its nodes (CCF facts §5, §14.3)."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ state at S follows, and then the receipt for the transaction at E, which holds t
 encoding of the state is specific to the simulator.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import logging

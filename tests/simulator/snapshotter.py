@@ -1,7 +1,5 @@
 """Decides when a primary takes snapshots, and commits them (CCF facts §5, §14.3)."""
 
-from __future__ import annotations
-
 import json
 from hashlib import sha256
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The three ways in which a node enters a service: `Start`, `Join` and `Recover` (CCF facts §2, §7, §8)."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Sequence

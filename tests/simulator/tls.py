@@ -1,7 +1,5 @@
 """TLS for a node's interfaces. An interface without a certificate yet closes its connections (CCF facts §1)."""
 
-from __future__ import annotations
-
 import _ssl  # noqa: PLC2701 - links the OpenSSL library that the ssl module uses
 import asyncio
 import contextlib

@@ -4,8 +4,6 @@ Each channel authenticates its peer (`n2n_handshake`), so a node of another serv
 bidirectional, and the first node that needs to send opens it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import itertools

@@ -1,7 +1,5 @@
 """CCF's unit strings: "5MB", "100ms" (CCF facts §3)."""
 
-from __future__ import annotations
-
 import re
 
 _SIZE = {"": 1, "B": 1, "KB": 1024, "MB": 1024**2, "GB": 1024**3, "TB": 1024**4, "PB": 1024**5}

@@ -8,8 +8,6 @@ in the source.
 An image's version is fixed at build time. The Dockerfile writes it to `build.json` next to this package.
 """
 
-from __future__ import annotations
-
 import enum
 import json
 import re

@@ -1,7 +1,5 @@
 """Which view each seqno of a log belongs to."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Callable
 

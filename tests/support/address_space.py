@@ -1,7 +1,5 @@
 """Runs Python code in a process that has 1 GB of address space."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

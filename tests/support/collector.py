@@ -1,7 +1,5 @@
 """An OpenTelemetry trace collector that runs in the test process."""
 
-from __future__ import annotations
-
 import gzip
 import threading
 from collections.abc import Iterator

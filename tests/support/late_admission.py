@@ -1,7 +1,5 @@
 """Imitates a network plugin that refuses the connections of a new pod until it has learned the pod's address."""
 
-from __future__ import annotations
-
 import socket
 
 import pytest

@@ -1,7 +1,5 @@
 """Evaluates NetworkPolicies by the rules of `networking.k8s.io/v1`, without a cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from ipaddress import ip_address, ip_network

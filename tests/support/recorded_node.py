@@ -1,7 +1,5 @@
 """A TLS server on loopback that replays the recorded responses of a real CCF node, and records its requests."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import ssl

@@ -1,7 +1,5 @@
 """Reads `status.requiredAction` of a CCFNetwork, so that tests act on data and not on the wording of `nextStep`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 Status = dict[str, Any]

@@ -1,7 +1,5 @@
 """Key files of a made-up Google service account."""
 
-from __future__ import annotations
-
 import json
 from functools import cache
 

@@ -1,7 +1,5 @@
 """The build step of the workflow for released CCF, with a release in a local directory and a stand-in for Docker."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Tests that the Kustomize configuration covers every reference in the CRDs."""
 
-from __future__ import annotations
-
 from ccf_operator.api.references import OBJECT_NAME_PATTERN
 from hack.kustomize_config import configuration, fields
 from support.docs.pages import ROOT

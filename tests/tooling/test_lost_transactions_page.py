@@ -1,7 +1,5 @@
 """Runs the commands of docs/runbooks/find-out-what-was-lost.md on real ledgers. A script takes the place of kubectl."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Every test has a time limit, and none depends on how pytest was started."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

@@ -1,7 +1,5 @@
 """The demo and the benchmarks use the network that `init --unattended` writes."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import yaml

@@ -1,7 +1,5 @@
 """Each distribution builds from its sdist, without the repository."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

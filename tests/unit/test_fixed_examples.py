@@ -1,7 +1,5 @@
 """The examples of a Hypothesis test depend neither on the run nor on the modules that the process has imported."""
 
-from __future__ import annotations
-
 import importlib
 import os
 import sys

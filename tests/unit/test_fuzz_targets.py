@@ -1,7 +1,5 @@
 """Runs the targets of `make fuzz` on their seeds, and on a few seeded mutations of each."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

@@ -1,7 +1,5 @@
 """The two distributions and the charts agree with each other and with the source."""
 
-from __future__ import annotations
-
 import ast
 import pkgutil
 import re

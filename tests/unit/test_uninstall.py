@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from ccf_operator.uninstall import refusal
 
 

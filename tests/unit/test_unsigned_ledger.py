@@ -1,7 +1,5 @@
 """Messages about a ledger that has no signature, and therefore no last signed transaction."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 from ccf_operator.backup.verification import contradiction

@@ -1,7 +1,5 @@
 """The `ccf-member-agent` program."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

@@ -1,7 +1,5 @@
 """Signs the message that a decision asks for, and sends it over the connection that was checked."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress

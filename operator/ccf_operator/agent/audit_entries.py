@@ -1,7 +1,5 @@
 """Describes a decision and its evidence for the audit log. Everything here is public data of the service."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Mapping
 from itertools import islice

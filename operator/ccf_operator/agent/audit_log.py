@@ -1,7 +1,5 @@
 """Writes and reads the audit log, which has one JSON object on each line."""
 
-from __future__ import annotations
-
 import json
 import os
 from contextlib import suppress

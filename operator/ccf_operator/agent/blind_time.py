@@ -4,8 +4,6 @@ The agent cannot tell when an outage began, because a blocked connection looks l
 from its last confirmed record until it first sees the recovered service, whose ledger is fixed by then.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 

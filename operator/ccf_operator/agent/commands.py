@@ -1,7 +1,5 @@
 """Implements the commands of `ccf-member-agent`. Each raises BadInput, or OSError for the state directory."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import json

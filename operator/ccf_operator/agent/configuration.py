@@ -1,7 +1,5 @@
 """Reads and validates the files and commands that the command line names. Nothing here changes a file."""
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import os

@@ -7,8 +7,6 @@
 4. Keep `decision.memory` for the next call, also if the action failed. Wait for `decision.delay` seconds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from datetime import datetime

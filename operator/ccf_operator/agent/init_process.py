@@ -3,8 +3,6 @@
 That process inherits the background processes of HSM clients. Unless it reaps them, each one keeps a process ID.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 

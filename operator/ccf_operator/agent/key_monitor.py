@@ -1,7 +1,5 @@
 """Tests the member's keys in the background, so that an HSM that hangs never delays witnessing."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable

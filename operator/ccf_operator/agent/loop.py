@@ -1,7 +1,5 @@
 """The agent's loop: observe, decide, store the state, write the audit log, and only then sign."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

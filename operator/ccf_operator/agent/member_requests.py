@@ -4,8 +4,6 @@ A command leaves the certificate in the state directory. The holder of the lock 
 state always has a single writer.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from contextlib import suppress

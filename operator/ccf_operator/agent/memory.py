@@ -1,7 +1,5 @@
 """The timers that the agent keeps between polls. A restart resets them, which only makes the agent wait again."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 

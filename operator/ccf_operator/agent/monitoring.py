@@ -3,8 +3,6 @@
 The server runs in its own thread and reads only the latest `Report`, so it responds while the loop waits for a disk.
 """
 
-from __future__ import annotations
-
 import json
 import socket
 import socketserver

@@ -9,8 +9,6 @@
 While the witnessed service is open, the plan is a single call of `reading.witness`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """Carries out the reads of one poll, as `observation.plan_reads` lists them."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncIterator, Callable, Sequence

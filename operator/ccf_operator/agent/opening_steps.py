@@ -5,8 +5,6 @@ what the agent sent. CCF does not show who submitted a share, but it stores one 
 its share until the service opens. The pause before a repetition doubles each time.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from enum import StrEnum
 

@@ -1,7 +1,5 @@
 """Defines the command line of `ccf-member-agent`. It imports only the standard library, so `--help` is fast."""
 
-from __future__ import annotations
-
 import argparse
 import re
 import sys

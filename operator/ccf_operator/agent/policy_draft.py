@@ -3,8 +3,6 @@
 The join policy is not a source, because it can admit code that no node runs.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from argparse import Namespace

@@ -1,7 +1,5 @@
 """Parses a member agent's policy file."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Tells a member what to do about a refusal. The status and the log show the same text."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Limits how often a log repeats decisions that alternate, for example because the network is unreliable."""
 
-from __future__ import annotations
-
 from collections import deque
 
 WINDOW = 3600.0

@@ -1,7 +1,5 @@
 """What the agent shows about itself at its endpoints."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Tests, while the service is healthy, whether the agent could help in a recovery. `key_monitor` tests the keys."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Decides which certificate an Observe agent gives to clients, or why it gives none."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum
 

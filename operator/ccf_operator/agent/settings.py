@@ -1,7 +1,5 @@
 """The part of a member's configuration that decisions depend on."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum
 

@@ -3,8 +3,6 @@
 No function here accepts actions, a ballot or a payload from its caller.
 """
 
-from __future__ import annotations
-
 import time
 
 from ccf_operator.ccf.governance import cose, messages

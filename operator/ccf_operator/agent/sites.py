@@ -4,8 +4,6 @@ A lost site often drops packets, and so can a load balancer that has no healthy 
 address lasts until its timeout, so it continues in the background while the agent works with the address that responds.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

@@ -4,8 +4,6 @@ The state records which service got the member's share. If it cannot be read, th
 never replaces it with an empty one.
 """
 
-from __future__ import annotations
-
 import fcntl
 import json
 import os

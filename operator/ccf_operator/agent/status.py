@@ -1,7 +1,5 @@
 """Builds the output of `ccf-member-agent status`, with the conclusion before the evidence."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ccf_operator.agent.audit_entries import describe_witnessed

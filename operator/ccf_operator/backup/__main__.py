@@ -5,8 +5,6 @@ only reads its manifest. `search` reports whether a location has backups. `resto
 `archive`, `handover`, `claim` and `follow` use a network's continuous archive.
 """
 
-from __future__ import annotations
-
 import argparse
 import errno
 import os

@@ -3,8 +3,6 @@
 If the work hangs, the pod exits so that the operator can retry with a new pod.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable

@@ -3,8 +3,6 @@
 CCF stores the ledger in files called chunks. It appends to the last, open chunk, so only closed chunks are copied.
 """
 
-from __future__ import annotations
-
 import itertools
 import time
 from collections.abc import Callable, Container, Iterable, Mapping

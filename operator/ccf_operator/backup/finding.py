@@ -1,7 +1,5 @@
 """Looks up a stored backup by name, for a CCFBackup that did not create it. It reads only the manifest."""
 
-from __future__ import annotations
-
 from ccf_operator.backup.manifest import BadManifest, Manifest
 from ccf_operator.backup.object_store import BackupStore
 from ccf_operator.backup.verification import describe_backup

@@ -3,8 +3,6 @@
 The base is an earlier, verified backup. Its chunks are not read again, either from the volume or from backup storage.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

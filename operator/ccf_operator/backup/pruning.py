@@ -1,7 +1,5 @@
 """Applies a schedule's retention policy to a location. `retention` makes the decisions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field

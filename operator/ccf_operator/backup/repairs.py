@@ -3,8 +3,6 @@
 Backups share files, so without this repair every later backup would also be unusable.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Sequence
 from pathlib import Path

@@ -4,8 +4,6 @@ In this module, a `Manifest` describes a backup in the storage. The `origin` is 
 generation 0, which records where the generation came from.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import time

@@ -4,8 +4,6 @@ The position in the ledger decides which backups are the newest. Times only grou
 grace period, and each time is checked against a second source.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from datetime import UTC, datetime, timedelta
 from itertools import groupby

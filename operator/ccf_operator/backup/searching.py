@@ -1,7 +1,5 @@
 """Finds out whether a location has backups. An empty location can start a new service, so any doubt is a failure."""
 
-from __future__ import annotations
-
 from collections.abc import Container
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 Only a few chunks are on disk at a time, regardless of the size of the ledger.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future

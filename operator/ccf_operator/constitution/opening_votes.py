@@ -3,8 +3,6 @@
 This runs the constitution in the calling process. Use it only through `sandbox`.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """The child process of `sandbox`. It limits itself, reads one request from stdin and writes the result to stdout."""
 
-from __future__ import annotations
-
 import json
 import os
 import pickle

@@ -1,7 +1,5 @@
 """This module defines the termination message of the pod that searches a location for backups."""
 
-from __future__ import annotations
-
 from ccf_operator.api.restore_status import SearchResult
 from ccf_operator.model.text import quoted
 

@@ -1,7 +1,5 @@
 """Runs the operator: the watches, the leader election and the health server."""
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 from typing import Any, cast

@@ -4,8 +4,6 @@ The network's loop manages the pods. These workers read only the watch cache, an
 must act on, so the network stays idle while the archive advances.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Awaitable, Callable, Mapping, Sequence

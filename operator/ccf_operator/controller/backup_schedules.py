@@ -4,8 +4,6 @@ Each schedule has a worker that sleeps until the next backup is due, or until th
 changes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from datetime import datetime

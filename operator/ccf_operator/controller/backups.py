@@ -4,8 +4,6 @@ A backup has a worker while it is being copied or verified. Between two verifica
 no API requests.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Callable

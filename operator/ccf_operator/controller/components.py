@@ -1,7 +1,5 @@
 """Creates and connects the reconcilers of all kinds. They are recreated whenever the watches restart."""
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Serves the operator's liveness probe, readiness probe and metrics over HTTP."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager

@@ -1,7 +1,5 @@
 """Finds out which Secrets hold the keys of operator members, so that no pod gets one."""
 
-from __future__ import annotations
-
 from collections.abc import Set
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta

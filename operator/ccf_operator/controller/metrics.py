@@ -3,8 +3,6 @@
 A scrape includes only the networks that are known at that time, so a deleted network leaves no series behind.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass

@@ -9,8 +9,6 @@ finalizer is left. If only the RoleBinding is being deleted, the operator remove
 includes a namespace that the operator no longer watches, where the RoleBinding still grants the permission to do so.
 """
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Parses the spec and status of a CCFNetwork, and its CCFArchive, from the API server's JSON."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -4,8 +4,6 @@ A watch event only starts or wakes the object's worker. The worker then reads th
 repeated or merged, and no object is ever reconciled twice at the same time.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 from collections.abc import Awaitable, Callable, Iterator

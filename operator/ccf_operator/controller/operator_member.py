@@ -4,8 +4,6 @@ The private key is read and validated for each signature, and is never cached. A
 ID.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import binascii

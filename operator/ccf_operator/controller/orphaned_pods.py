@@ -8,8 +8,6 @@ It also stops helper pods that a backup tool has restored without an owner and w
 collection nor a network's loop would stop those (see `domain.helper_pods.copies`).
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Creates node pods and helper pods. If a namespace refuses an optional part of a pod, the pod does without it."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Reads the operator's settings from environment variables and command-line arguments, which the chart sets."""
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Sequence
 from typing import Any, Literal, Self

@@ -4,8 +4,6 @@
 before it. The comments explain why the order matters.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from ccf_operator.api.status import NetworkStatus

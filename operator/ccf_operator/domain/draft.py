@@ -4,8 +4,6 @@
 events. They pass the draft to rules, which take it as a `ReadOnlyContext` and only return values.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from ccf_operator.api.node_status import NodeRecord, StopReason

@@ -1,7 +1,5 @@
 """Decides where a network gets its ledger from. Exactly one mode applies, so no two of them can act at once."""
 
-from __future__ import annotations
-
 from enum import Enum, auto
 
 from ccf_operator.api.restore_status import SearchResult

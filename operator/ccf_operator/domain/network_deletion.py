@@ -4,8 +4,6 @@ The operator waits for pods on healthy Kubernetes nodes, so that it observes the
 immediately. That is safe because no node starts on their volumes without new proof of their termination.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from datetime import datetime
 

@@ -3,8 +3,6 @@
 The delay is shorter when a change without a watch event is more likely.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import Attempt, AttemptPhase

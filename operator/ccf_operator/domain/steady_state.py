@@ -5,8 +5,6 @@ from a node (`controller.networks.node_monitor`). A notification only triggers a
 before it acts.
 """
 
-from __future__ import annotations
-
 import pickle
 import zlib
 from dataclasses import dataclass, replace

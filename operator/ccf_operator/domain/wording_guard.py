@@ -1,7 +1,5 @@
 """Keeps an error in the code that composes wording from stopping a decision."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Generic requests to the API server, by kind and name. The gateway's methods are built from them."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Awaitable, Callable, Mapping

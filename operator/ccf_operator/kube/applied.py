@@ -1,7 +1,5 @@
 """Checks whether an object still matches its applied manifest, so that a restarted operator can skip the write."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 Every connection to the API server gets its credentials, its TLS settings and its proxy from this module.
 """
 
-from __future__ import annotations
-
 import os
 from dataclasses import dataclass, field
 from pathlib import Path

@@ -7,8 +7,6 @@ networks, backups or schedules while the CRD of that kind is incomplete.
 CCFArchive is optional. Without its CRD or the permission to list it, the operator is ready and does not watch it.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field

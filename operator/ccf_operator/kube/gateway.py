@@ -7,8 +7,6 @@ tens of megabytes and do not cover the operator's own kinds.
 Conflicts are retried with the client library's `on_error`, which uses the same delays as client-go.
 """
 
-from __future__ import annotations
-
 import asyncio
 import uuid
 from collections.abc import Awaitable, Callable, Iterable, Mapping

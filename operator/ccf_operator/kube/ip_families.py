@@ -4,8 +4,6 @@ Earlier versions of the operator left the choice to the cluster, so a Service ca
 remove its DNS records, so the operator always changes it in place.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -10,8 +10,6 @@ responses to other tasks' requests, because it would hold up the reconciles that
 does not pause either.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import Counter

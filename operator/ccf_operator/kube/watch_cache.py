@@ -5,8 +5,6 @@ known object is listed again, all cached objects therefore become unconfirmed un
 Reading an unconfirmed object checks its version with the API server.
 """
 
-from __future__ import annotations
-
 import json
 import time
 import zlib

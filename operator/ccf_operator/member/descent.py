@@ -5,8 +5,6 @@ the witnessed service signed it, and the open service endorses that service's ke
 evidence from the ledger secret, so attested code cannot produce it from a forged ledger. Other code can replay it.
 """
 
-from __future__ import annotations
-
 from cryptography.hazmat.primitives.serialization import Encoding
 
 from ccf_operator.inputs import limits

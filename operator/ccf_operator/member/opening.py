@@ -1,7 +1,5 @@
 """Builds the proposal that opens a recovered service, and finds it among the open proposals."""
 
-from __future__ import annotations
-
 from ccf_operator.ccf.governance.actions import transition_service_to_open
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.ccf.governance.state import ProposalState

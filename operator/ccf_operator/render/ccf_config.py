@@ -3,8 +3,6 @@
 `ccf/versions/configuration_keys.py` lists the keys of each version.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection

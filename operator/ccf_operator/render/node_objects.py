@@ -3,8 +3,6 @@
 The ConfigMap has the CCF configuration, the plan for `stage`, and the files that they use.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -9,8 +9,6 @@ whole rest of the ledger again. A lower limit would multiply the primary's reads
 These values are not defaults of the spec, because a changed default would replace the nodes of every network.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from ccf_operator.ccf.versions.capabilities import Capability, supports

@@ -1,7 +1,5 @@
 """Creates the HTTP session that sends traces, with the operator's rules for proxies and certificates."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import requests

@@ -1,7 +1,5 @@
 """Provides a sleep that an asyncio event can interrupt."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 

@@ -1,7 +1,5 @@
 """Configures structured logging. The operator and its libraries both write one event per line."""
 
-from __future__ import annotations
-
 import logging
 import sys
 from collections.abc import MutableMapping

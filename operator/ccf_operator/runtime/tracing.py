@@ -3,8 +3,6 @@
 Until `configure` runs, tracing is off and the OpenTelemetry libraries are not imported.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Generates random histories of member agents. A seed determines a history completely."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

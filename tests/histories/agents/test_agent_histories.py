@@ -4,8 +4,6 @@ CCF_HISTORIES sets the number of histories. `agent_model` has the invariants. To
 Hypothesis prints, and add it as an example.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Random events of a managed cluster. `pick` selects a host or a zone, and `how` a variant."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from ccf_operator.api.reasons import Reason

@@ -1,7 +1,5 @@
 """Generates and runs the histories of a network that grows old on a managed cluster."""
 
-from __future__ import annotations
-
 import argparse
 import gc
 from dataclasses import dataclass, replace

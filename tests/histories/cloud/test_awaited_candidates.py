@@ -1,7 +1,5 @@
 """A recovery waits only briefly for nodes that cannot change its result. All times are simulated."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """Histories of a network that grows old on a managed cluster."""
 
-from __future__ import annotations
-
 import copy
 import math
 import re

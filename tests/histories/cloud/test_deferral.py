@@ -1,7 +1,5 @@
 """A service opens before its older history is compared, and damage in that history is repaired afterwards."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """A standing approval covers deleted Nodes only if the user asserts that their hosts cannot write."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.attempt_status import DataLoss, StandingCase

@@ -1,7 +1,5 @@
 """A recovery runs each candidate and joiner on the healthy host that has its disk, unless admission forbids that."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

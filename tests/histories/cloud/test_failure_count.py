@@ -1,7 +1,5 @@
 """Tests which removals `status.failedNodesRemoved` counts."""
 
-from __future__ import annotations
-
 import pytest
 
 from model.cloud import production_network

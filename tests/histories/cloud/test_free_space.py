@@ -1,7 +1,5 @@
 """The VolumeFilling condition warns before a volume, or its replacement, is too small."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.domain.context import ReadOnlyContext

@@ -1,7 +1,5 @@
 """Volumes fill up, and an administrator repairs them."""
 
-from __future__ import annotations
-
 import copy
 from datetime import timedelta
 from functools import cache

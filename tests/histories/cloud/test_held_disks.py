@@ -1,7 +1,5 @@
 """What the status says while Kubernetes keeps the disks of deleted Nodes attached."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Hosts come and go with an autoscaler or a reboot daemon, and none is spare."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """An autoscaler needs minutes to add a host. A joiner waits for it, unless a missing node could use a free one."""
 
-from __future__ import annotations
-
 import copy
 from dataclasses import replace
 from functools import cache

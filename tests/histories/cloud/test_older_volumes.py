@@ -1,7 +1,5 @@
 """The volumes of retired nodes get candidates only if they can reduce a loss."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """The nodes stay spread across zones and hosts, and spreading never leaves a network without a node."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """A network rebalances when a better placement becomes possible, and never in a loop."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.placement_status import PlacementStatus

@@ -1,7 +1,5 @@
 """A candidate that keeps failing is retried at short intervals, and the retries do not fill its volume (rule 21)."""
 
-from __future__ import annotations
-
 from model.cloud import production_network
 from model.steps.scenarios import has_winner, kill
 from model.steps.volumes import run_for, run_until

@@ -1,7 +1,5 @@
 """A recovery tries a spec whose rollout stopped only for lack of a host, once the previous revision fails (rule 23)."""
 
-from __future__ import annotations
-
 import copy
 import json
 from functools import cache

@@ -1,7 +1,5 @@
 """A new pod gets no volume, because its PVC is not provisioned or its host attaches no more disks."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """A spec that no host can run stops its rollout even if a node is missing, so that the node is replaced (rule 23)."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.rollout_status import RolloutPhase

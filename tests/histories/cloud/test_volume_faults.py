@@ -1,7 +1,5 @@
 """Skipped candidates, deferred comparisons and spare volumes, each combined with a second event."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os

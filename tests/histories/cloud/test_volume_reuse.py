@@ -1,7 +1,5 @@
 """Joiners reuse zonal disks on other hosts, and the operator reports the volumes that nothing needs."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import timedelta

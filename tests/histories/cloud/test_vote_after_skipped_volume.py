@@ -3,8 +3,6 @@
 These networks have an operator member, which can trust that joiner after the opening. All times are simulated.
 """
 
-from __future__ import annotations
-
 import json
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """Simulated recoveries in which nodes fail after the winner is chosen."""
 
-from __future__ import annotations
-
 import copy
 from datetime import timedelta
 from functools import cache

@@ -1,7 +1,5 @@
 """In every state that needs an administrator, the status suggests a remedy that works."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -1,7 +1,5 @@
 """A volume that failed the write check does not count in the proof that no data was lost."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.attempt_status import AttemptPhase

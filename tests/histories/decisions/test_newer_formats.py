@@ -1,7 +1,5 @@
 """A PVC or a volume of a later release is reported and left untouched, and a recovery then requires approval."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Every termination of a node with its own VM counts as a power cut in the proof that no data was lost."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.attempt_status import AttemptPhase

@@ -1,7 +1,5 @@
 """A burst of writes, in which the nodes refuse most requests while their commits advance."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import timedelta
 from itertools import count

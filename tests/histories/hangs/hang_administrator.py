@@ -3,8 +3,6 @@
 Each step returns whether the status names it, its condition is true, and it has changed something.
 """
 
-from __future__ import annotations
-
 import re
 
 from ccf_operator.api.decision import Action

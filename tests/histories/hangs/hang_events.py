@@ -1,7 +1,5 @@
 """Random hangs and their ends. `pick` selects a node, and `how` a variant."""
 
-from __future__ import annotations
-
 from ccf_operator.api.node_status import StopReason
 from histories.cloud.cloud_events import apply_cloud_events
 from histories.hangs.bursts import burst

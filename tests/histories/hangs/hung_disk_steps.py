@@ -1,7 +1,5 @@
 """Steps for the tests of a recovery that waits for a disk that hangs."""
 
-from __future__ import annotations
-
 from model.hang_history import HangHistory, Setup, network
 from model.steps.running_service import backups
 

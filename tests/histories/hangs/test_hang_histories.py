@@ -1,7 +1,5 @@
 """A few histories in which nodes hang. `hang_search` runs more."""
 
-from __future__ import annotations
-
 import math
 
 import pytest

@@ -1,7 +1,5 @@
 """The models show what CCF and a kubelet show when a node hangs. No operator runs after the faults."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.ccf.node_responses import Ack

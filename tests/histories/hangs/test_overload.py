@@ -1,7 +1,5 @@
 """An overloaded node answers application and governance requests with 503. That is no reason to fence a service."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.obstacle_status import ObstacleReason

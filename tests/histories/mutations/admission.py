@@ -1,7 +1,5 @@
 """The mutations that the tests with admission webhooks catch."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from ccf_operator.domain.nodes.refused_labels import NeededLabels

@@ -1,7 +1,5 @@
 """The mutations that the histories of a managed cluster catch."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 from unittest.mock import ANY

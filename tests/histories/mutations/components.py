@@ -1,7 +1,5 @@
 """The mutations that the unit tests of rendered objects, `stage` and node connections catch."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

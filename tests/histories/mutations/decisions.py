@@ -1,7 +1,5 @@
 """The mutations that the test of a single decision catches."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

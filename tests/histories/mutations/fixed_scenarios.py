@@ -1,7 +1,5 @@
 """The mutations that a fixed scenario of `model/steps/scenarios.py` catches."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from datetime import timedelta

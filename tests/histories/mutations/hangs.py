@@ -1,7 +1,5 @@
 """The mutations that the histories with hangs catch."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from typing import Any

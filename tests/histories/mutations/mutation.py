@@ -1,7 +1,5 @@
 """Describes a change that breaks a rule, and the test that must then fail."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """The mutations that offer a harmful step without a warning."""
 
-from __future__ import annotations
-
 from ccf_operator.domain.presentation.consequences import LOSES_NOTHING
 from histories.mutations.mutation import Mutation, UnitTest
 

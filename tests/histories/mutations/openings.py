@@ -1,7 +1,5 @@
 """The mutations that the tests of foreign joiners and of the first opening catch."""
 
-from __future__ import annotations
-
 from ccf_operator.domain.protection.policy_check import PolicyState
 from histories.mutations.mutation import Mutation, UnitTest
 from histories.mutations.replacements import return_false, return_none

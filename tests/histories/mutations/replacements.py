@@ -1,7 +1,5 @@
 """The replacements that the mutations of several families use."""
 
-from __future__ import annotations
-
 from typing import Any
 
 

@@ -1,7 +1,5 @@
 """The mutations that the other histories of a service catch."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import timedelta

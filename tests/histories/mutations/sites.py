@@ -1,7 +1,5 @@
 """The mutations that the histories of sites and archives catch."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from histories.mutations.mutation import Mutation, UnitTest

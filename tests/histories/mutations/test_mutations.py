@@ -4,8 +4,6 @@ Most rules apply to decisions, and a simulation scenario detects the violation. 
 and node connections are covered by the unit tests of those components.
 """
 
-from __future__ import annotations
-
 import re
 from inspect import signature
 from pathlib import Path

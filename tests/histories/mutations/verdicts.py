@@ -1,7 +1,5 @@
 """The mutations that make the status give a false verdict on data loss."""
 
-from __future__ import annotations
-
 from ccf_operator.api.attempt_status import DataLoss, LossVerdict
 from ccf_operator.domain.recovery.data_loss.verdict import HISTORY, judge_data_loss
 from histories.mutations.mutation import Mutation, UnitTest

@@ -1,7 +1,5 @@
 """Random events that Hypothesis generates and applies to a network's history."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

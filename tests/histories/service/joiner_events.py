@@ -1,7 +1,5 @@
 """Events for joiners that run but never reach their service. `pick` and `how` select a variant."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from model.history import History

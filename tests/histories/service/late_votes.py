@@ -1,7 +1,5 @@
 """Votes about nodes that reach a primary after it has lost its quorum, and before it notices."""
 
-from __future__ import annotations
-
 from ccf_operator.api.required_action import ActionKind
 from model.ccf_model import OPEN, Process, status_of
 from model.history import History

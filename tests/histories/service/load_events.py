@@ -1,7 +1,5 @@
 """Events of a service that clients or members strain. `pick` selects nodes, and `how` a variant."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from histories.service.late_votes import late_vote

@@ -1,7 +1,5 @@
 """Steps for the tests of recoveries that may lose committed transactions."""
 
-from __future__ import annotations
-
 from ccf_operator.api.decision import Action
 from ccf_operator.api.reasons import Reason
 from model.cloud import production_network

@@ -1,7 +1,5 @@
 """Platform events: rejected pods, deleted objects, refused requests and slow nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import get_args
 

@@ -1,7 +1,5 @@
 """Disasters that take hosts or page caches down while a client writes. `pick` selects hosts, and `how` a variant."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from ccf_operator.api.durability import Durability

@@ -1,7 +1,5 @@
 """The open networks whose power the histories cut."""
 
-from __future__ import annotations
-
 import copy
 from functools import cache
 

@@ -1,7 +1,5 @@
 """Helpers that drive the replacement of nodes in rollouts, drains and recoveries."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from ccf_operator.api.rollout_status import RolloutPhase

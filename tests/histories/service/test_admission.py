@@ -1,7 +1,5 @@
 """Recoveries and rollouts behind webhooks that delay writes or rewrite pods (rules 44 and 45)."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

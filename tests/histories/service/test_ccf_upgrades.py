@@ -1,7 +1,5 @@
 """From CCF 7.0.25, nodes ignore the snapshots of CCF 6. An upgrade passes through 7.0.24, and a recovery need not."""
 
-from __future__ import annotations
-
 from unittest.mock import patch
 
 import pytest

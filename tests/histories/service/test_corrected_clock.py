@@ -1,7 +1,5 @@
 """After the clock is set back, waits restart and the operator finishes its work."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """The operator can crash between any two effects and restart from the status alone. Each crash point is tested."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """`decide` works on a private copy, from the first node through a complete recovery."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 
 from ccf_operator.api.status import Phase

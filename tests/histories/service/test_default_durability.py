@@ -1,7 +1,5 @@
 """A network without `spec.storage.durability` syncs its ledger, and so does one whose synchronous writes fail."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

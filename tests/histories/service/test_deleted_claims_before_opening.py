@@ -1,7 +1,5 @@
 """A PVC is deleted while the status does not show that the members have opened the service."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.required_action import ActionKind

@@ -1,7 +1,5 @@
 """A drained node is replaced before it is evicted, and no drain waits indefinitely."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

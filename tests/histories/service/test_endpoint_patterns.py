@@ -1,7 +1,5 @@
 """An earlier release started a joiner with an endpoint pattern that CCF cannot compile."""
 
-from __future__ import annotations
-
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.unusable_answer import UnusableAnswer
 from histories.service.platform_events import PLATFORM

@@ -3,8 +3,6 @@
 A power failure can erase the opening from every ledger, so only the PVC annotations can keep that doubt.
 """
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Callable
 from datetime import timedelta

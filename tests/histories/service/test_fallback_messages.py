@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from ccf_operator.api.ccf_settings import Snapshots
 from ccf_operator.api.volume_status import LedgerCheck
 from model.steps.scenarios import (

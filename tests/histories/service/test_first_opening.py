@@ -1,7 +1,5 @@
 """A new service waits for an enforced NetworkPolicy and for synchronous writes. An open service waits for neither."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.durability import Durability

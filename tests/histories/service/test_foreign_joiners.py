@@ -1,7 +1,5 @@
 """A new or recovered service that trusts a node which the operator did not start is never offered to the members."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Histories of a service that trusts a node which an administrator joined by hand."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.reasons import Reason

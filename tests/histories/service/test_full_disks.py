@@ -1,7 +1,5 @@
 """A full volume is detected by measuring it, and an intact ledger on it is never judged damaged."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.attempt_status import CandidateResult

@@ -1,7 +1,5 @@
 """With an operator member, a network becomes healthy after faults without an administrator."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -4,8 +4,6 @@ CCF_HISTORIES sets the number of histories of each kind. They are the same in ea
 `make soak`.
 """
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st

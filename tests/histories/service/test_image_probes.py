@@ -1,7 +1,5 @@
 """Networks whose spec does not set the CCF version of the image."""
 
-from __future__ import annotations
-
 from itertools import count
 
 from ccf_operator.api.reasons import Reason

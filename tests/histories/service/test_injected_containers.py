@@ -1,7 +1,5 @@
 """A container that a webhook injects can fail. The kubelet never restarts it, because a node's pod never restarts."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """A recovery does not wait for one bad joiner, and the status says how to replace that joiner."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

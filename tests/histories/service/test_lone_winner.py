@@ -1,7 +1,5 @@
 """A recovered service does not open with one node only because the hosts or the disks of its joiners are late."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.node_status import PodState

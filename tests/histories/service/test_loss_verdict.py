@@ -1,7 +1,5 @@
 """After a recovery, the status says in one sentence whether committed transactions were lost."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.attempt_status import AttemptResult, LossCause

@@ -1,7 +1,5 @@
 """A pod that loses power between two of its containers stays Pending. The operator does not wait for its deadline."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from ccf_operator.api.node_status import PodState

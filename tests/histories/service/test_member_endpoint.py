@@ -1,7 +1,5 @@
 """The Service for members follows the service that they should act on (rule 31)."""
 
-from __future__ import annotations
-
 from ccf_operator.api.decision import Action
 from ccf_operator.api.reasons import Reason
 from ccf_operator.domain import effects as fx

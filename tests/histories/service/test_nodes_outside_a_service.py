@@ -1,7 +1,5 @@
 """Waiting joiners and replaying candidates, which refuse `/node/state` from CCF 7.0.11."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.attempt_status import CandidateResult

@@ -1,7 +1,5 @@
 """The plugin offers only decisions that the operator applies, and refuses none that it would apply."""
 
-from __future__ import annotations
-
 import copy
 
 import pytest

@@ -1,7 +1,5 @@
 """A recovered service is not offered while other pods can reach its join port, and a running network warns of that."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.decision import DecisionState

@@ -1,7 +1,5 @@
 """The rows of joiners that terminate before they are trusted do not accumulate."""
 
-from __future__ import annotations
-
 from model.governed import opened
 from model.steps.scenarios import kill
 

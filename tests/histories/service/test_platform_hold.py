@@ -1,7 +1,5 @@
 """A service that should run on SEV-SNP is offered to its members only if all of its nodes report that platform."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.attempt_status import AttemptPhase

@@ -3,8 +3,6 @@
 The invariants check that in every history. A mutation breaks one rule for each of the `COUNTEREXAMPLES`.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from random import Random

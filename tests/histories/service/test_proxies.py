@@ -1,7 +1,5 @@
 """A joiner that a proxy stops is explained, and following the advice lets the network get all of its nodes."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The recommended recovery settings keep the commits of tainted hosts that return after a few minutes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

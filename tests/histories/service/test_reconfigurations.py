@@ -1,7 +1,5 @@
 """Histories in which the quorum is lost while a reconfiguration is pending."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterable
 from functools import cache

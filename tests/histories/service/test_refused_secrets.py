@@ -1,7 +1,5 @@
 """A network refers to a Secret that the chart value `allowedSecrets` does not allow."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.rollout_status import RolloutPhase

@@ -1,7 +1,5 @@
 """From CCF 7.0.34, equal actions with an equal time are a replay, even with a new signature."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.ccf.governance import messages

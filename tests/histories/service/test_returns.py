@@ -5,8 +5,6 @@ open, the status must report that with a next step. Only an administrator's deci
 entries are lost only after a warning, and the network eventually becomes healthy.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

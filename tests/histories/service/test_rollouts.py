@@ -1,7 +1,5 @@
 """A rollout replaces healthy nodes, and the service stays available despite faults during it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import count
 

@@ -1,7 +1,5 @@
 """A sidecar that cannot start holds a rollout, but no recovery and no replacement of a failed node."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

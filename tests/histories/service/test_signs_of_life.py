@@ -1,7 +1,5 @@
 """A majority was wrongly declared lost, and the operator saw it run. Only its confirmed end allows a second service."""
 
-from __future__ import annotations
-
 import copy
 import json
 import shlex

@@ -1,7 +1,5 @@
 """A network with one node says that it can lose commits in every durability mode, unless it exists only for tests."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.cli.preflight.findings import Result

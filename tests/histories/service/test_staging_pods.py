@@ -1,7 +1,5 @@
 """Rule 30: histories in which every node has a staging pod instead of an init container."""
 
-from __future__ import annotations
-
 import copy
 import os
 from itertools import count

@@ -1,7 +1,5 @@
 """A standing approval reopens a service without an administrator, but only within its terms."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

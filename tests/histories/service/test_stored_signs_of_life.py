@@ -1,7 +1,5 @@
 """The evidence that a node runs outlasts an older status, and a confirmation ends only the evidence that it saw."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Which services the clients that mount `bundle.pem` trust after a recovery."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.spec import ServiceIdentity

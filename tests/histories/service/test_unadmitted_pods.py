@@ -1,7 +1,5 @@
 """The status never blames a volume or a host for a pod that the API server has not admitted (rule 28)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Whatever an endpoint answers, the rules hold, and the network either makes progress or reports the answer."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

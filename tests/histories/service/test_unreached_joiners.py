@@ -1,7 +1,5 @@
 """An own joiner that is silent, dead or late costs no service, no ballot and no decision."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

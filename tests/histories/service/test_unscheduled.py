@@ -1,7 +1,5 @@
 """An unschedulable pod is recreated after each deadline, and the network continues once a host accepts it."""
 
-from __future__ import annotations
-
 from ccf_operator.api.attempt_status import AttemptPhase
 from model.history import History
 from model.steps.scenarios import heal_and_assert_healthy, kill, names, opened

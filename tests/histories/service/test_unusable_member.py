@@ -1,7 +1,5 @@
 """The status names the cause when it asks for votes that the operator member would have made unnecessary."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

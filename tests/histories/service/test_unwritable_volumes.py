@@ -3,8 +3,6 @@
 The default class of minikube prepares directories only on the first host. Elsewhere they belong to root.
 """
 
-from __future__ import annotations
-
 import json
 
 import pytest

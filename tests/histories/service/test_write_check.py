@@ -1,7 +1,5 @@
 """A runtime that never writes to the volume is found before a service opens, and before a rollout loses the ledger."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.decision import Action

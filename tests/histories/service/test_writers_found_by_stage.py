@@ -1,7 +1,5 @@
 """What the `stage` container of a candidate saw of the old nodes counts, whatever becomes of that candidate."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.decision import Action

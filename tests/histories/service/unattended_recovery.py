@@ -1,7 +1,5 @@
 """Faults and checks of a recovery that needs no administrator."""
 
-from __future__ import annotations
-
 from ccf_operator.api.attempt_status import AttemptPhase, StandingCase
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.spec import Recovery

@@ -1,7 +1,5 @@
 """The administrator of two sites, who follows whatever their statuses advise, and confirms only what is true."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from copy import deepcopy
 from typing import TYPE_CHECKING

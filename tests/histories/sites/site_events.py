@@ -1,7 +1,5 @@
 """The events of two sites. An even `pick` selects east, and an odd one selects west unless it is vacant."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from enum import IntEnum
 from functools import cache

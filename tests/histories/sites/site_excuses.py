@@ -1,7 +1,5 @@
 """Decides whether a fork is one that the administrator was warned of, or that the manual states as an exception."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ They compare the model's ledgers with the text that the administrator read befor
 the operator's own record of roles, claims or approvals.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Runs random histories of two sites. A seed determines a history, so that processes can share a range of seeds."""
 
-from __future__ import annotations
-
 import argparse
 import gc
 import traceback

@@ -1,7 +1,5 @@
 """The site that runs a service claims its archive in a recovery, gives way to a failover, and can hand over."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from dataclasses import replace
 from datetime import timedelta

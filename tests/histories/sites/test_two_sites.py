@@ -1,7 +1,5 @@
 """Random histories of two sites, and mutations that show that their invariants can fail."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

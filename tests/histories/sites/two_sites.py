@@ -1,7 +1,5 @@
 """Runs two clusters that share only their object storage, and checks the invariants that span both."""
 
-from __future__ import annotations
-
 import copy
 from collections import Counter
 from contextlib import suppress

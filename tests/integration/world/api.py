@@ -1,7 +1,5 @@
 """An API server client with full permissions and watches, for the tests and their simulated kubelets."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import ssl

@@ -1,7 +1,5 @@
 """Invariants that must hold at the end of every test, whatever the test did."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 import httpx

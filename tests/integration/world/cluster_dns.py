@@ -1,7 +1,5 @@
 """Cluster DNS for this event loop. A pod's name under its headless Service resolves to the pod's address."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The members and a client of a network whose pods run in this process."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 import time

@@ -1,7 +1,5 @@
 """Simulates a NetworkPolicy or a failed pod network between an operator and the nodes."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

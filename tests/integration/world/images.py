@@ -1,7 +1,5 @@
 """Maps a pod's image to a CCF version. These tests have no real images, so the simulator imitates that version."""
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

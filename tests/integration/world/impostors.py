@@ -1,7 +1,5 @@
 """Servers that take over a node's address, and then hang, answer slowly or relay to another node."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from collections.abc import AsyncIterator, Awaitable, Callable

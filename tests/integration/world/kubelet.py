@@ -1,7 +1,5 @@
 """Simulates the scheduler, volumes and kubelets of a few Kubernetes nodes in the test process."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import os

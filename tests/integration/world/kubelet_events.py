@@ -1,7 +1,5 @@
 """Writes Events as a kubelet does: with the core v1 API, and with a patch each time an event repeats."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import dataclass, field
 from datetime import UTC, datetime

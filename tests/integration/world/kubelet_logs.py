@@ -1,7 +1,5 @@
 """The kubelet's TLS endpoint from which the API server reads `pods/log`."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from collections.abc import Callable

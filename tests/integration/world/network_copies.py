@@ -3,8 +3,6 @@
 The operator treats each copy as a normal network with its own connections. Opening a real one takes ten times as long.
 """
 
-from __future__ import annotations
-
 import json
 
 from ccf_operator.controller.network_object import network_ref, status_of

@@ -1,7 +1,5 @@
 """Records what the API server reports about one network: every version of the CCFNetwork, and every pod."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable

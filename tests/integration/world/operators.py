@@ -1,7 +1,5 @@
 """Runs the real operator with its own clients, ServiceAccount and event loop, behind its own API proxy."""
 
-from __future__ import annotations
-
 import asyncio
 import concurrent.futures
 import itertools

@@ -1,7 +1,5 @@
 """Runs one pod's containers in this process: the real `stage` program, and the simulator in place of CCF."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import shutil

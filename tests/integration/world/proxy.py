@@ -1,7 +1,5 @@
 """A proxy between one operator and the API server. It forwards every request unless a test's hook intervenes."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import ssl

@@ -1,7 +1,5 @@
 """Ends the stage containers that still wait for a ledger when a test is over."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress

@@ -1,7 +1,5 @@
 """Faults that keep pods from starting or working under the simulated kubelets."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 

@@ -1,7 +1,5 @@
 """A test namespace with a working network: the API server, Kubernetes nodes, members and the operators under test."""
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import ssl

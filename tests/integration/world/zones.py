@@ -1,7 +1,5 @@
 """The real kube-scheduler, with Kubernetes nodes in zones and volumes that can be used only in their zone."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager

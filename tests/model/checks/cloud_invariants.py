@@ -1,7 +1,5 @@
 """Checks that reusing or skipping a volume costs neither time nor data."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 

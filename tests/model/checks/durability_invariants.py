@@ -1,7 +1,5 @@
 """Checks what the operator claims about durability, and what a standing approval loses, against the model's truth."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import datetime
 from typing import TYPE_CHECKING

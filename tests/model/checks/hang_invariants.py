@@ -1,7 +1,5 @@
 """Checks timed fencing, traffic and the removal of nodes that still run, against the model's processes and ledgers."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import AttemptPhase

@@ -4,8 +4,6 @@ The models enforce some rules themselves. `kubernetes_model` rejects a candidate
 3), and a generation that is assigned twice (rules 4 and 11).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Set
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """Checks that a host which is merely late costs neither a joiner, a volume nor a rollout."""
 
-from __future__ import annotations
-
 from ccf_operator.api.attempt_status import CandidateResult
 from ccf_operator.api.node_status import Command
 from ccf_operator.api.rollout_status import RolloutPhase

@@ -3,8 +3,6 @@
 The checks read the sentence that a user reads. They do not rely on the operator's record of approvals or proofs.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ccf_operator.api.status import NetworkStatus

@@ -1,7 +1,5 @@
 """Checks which pods the Service for members selects (rule 31), against the processes and ledgers of the model."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from ccf_operator.api.attempt_status import AttemptPhase

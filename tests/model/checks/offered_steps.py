@@ -8,8 +8,6 @@ advice without a command, the commands in `_CHANGES_NO_LEDGER`, or what only the
 whether a warning is true.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Checks that `status`, `check` and `recovery plan` all say so whenever a condition needs an administrator."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from ccf_operator.api.required_action import Actor

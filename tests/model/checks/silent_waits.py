@@ -4,8 +4,6 @@ Progress is measured in the models, not in the status. It means that something g
 in this outage. A new pod, a retry or a new attempt is therefore no progress until it passes its predecessors.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Invariants for the messages and advice in every status."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

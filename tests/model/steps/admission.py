@@ -1,7 +1,5 @@
 """Steps for histories in which the labels matter, because clients and members use only the Services."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from ccf_operator.model import labels

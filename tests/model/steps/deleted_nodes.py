@@ -1,7 +1,5 @@
 """Steps for the histories in which a cloud deletes the Nodes of a majority."""
 
-from __future__ import annotations
-
 import re
 
 from ccf_operator.api.reasons import Reason

@@ -1,7 +1,5 @@
 """Creates a network whose opening the operator may hold, and checks that hold."""
 
-from __future__ import annotations
-
 from ccf_operator.domain.governance.endpoint import service_for_members
 from ccf_operator.domain.protection.policy_check import POLICY_GRACE
 from model.foreign_joiners import ExposedHistory

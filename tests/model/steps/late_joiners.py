@@ -1,7 +1,5 @@
 """Drives a network into a recovery whose members are asked while one joiner is still pulling its image."""
 
-from __future__ import annotations
-
 from ccf_operator.api.node_status import PodState
 from model.steps.scenarios import is_awaiting_members, kill, names, reconcile_until
 

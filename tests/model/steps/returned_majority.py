@@ -1,7 +1,5 @@
 """Histories in which a majority was wrongly declared lost, and still commits behind a partition."""
 
-from __future__ import annotations
-
 from ccf_operator.api.spec import Recovery
 from model.history import History
 from model.signs_of_life import flap, seen_alive

@@ -1,7 +1,5 @@
 """Helpers that find the nodes of the current service, and that let time pass."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from model.ccf_model import Process, service_of

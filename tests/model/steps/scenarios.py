@@ -1,7 +1,5 @@
 """Fixed histories, one for each failure mode. Each fails unless the network reaches the expected state."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Callable
 from functools import cache

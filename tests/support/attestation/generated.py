@@ -1,7 +1,5 @@
 """Generates SEV-SNP reports and certificate chains in AMD's formats, under a test root."""
 
-from __future__ import annotations
-
 import hashlib
 import ssl
 import struct

@@ -1,7 +1,5 @@
 """Generates endorsements of a utility VM in Microsoft's formats, under a test root."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import json

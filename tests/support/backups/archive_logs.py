@@ -1,7 +1,5 @@
 """Writes the log of an archive whose transactions are placeholders."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ccf_operator.backup.archive.log_writer import LogWriter

@@ -1,7 +1,5 @@
 """Builds volumes whose ledgers have small chunks, and backs them up to a local directory."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """An archive in a local directory whose records a test appends one by one, with a standby that follows it."""
 
-from __future__ import annotations
-
 from ccf_operator.backup.archive.following import Follower
 from ccf_operator.backup.archive.log import LogReader
 from ccf_operator.backup.archive.log_writer import LogWriter

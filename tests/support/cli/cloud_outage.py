@@ -1,7 +1,5 @@
 """Outages of a network on a managed cluster, for the plugin's screens."""
 
-from __future__ import annotations
-
 from model.cloud import production_network
 from model.steps.deleted_nodes import ALL_VERIFIED, approve_in_advance, delete_vms, majority_hosts
 from model.steps.volumes import run_for

@@ -1,7 +1,5 @@
 """Builds the stages of an outage in which two of three hosts go off after they alone have committed transactions."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from datetime import timedelta
 from functools import cache

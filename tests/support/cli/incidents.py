@@ -1,7 +1,5 @@
 """The moments of real incidents at which an administrator reads the status screen."""
 
-from __future__ import annotations
-
 from ccf_operator.api.pod_settings import Spread
 from ccf_operator.api.reasons import Reason
 from model.admission import Policy

@@ -1,7 +1,5 @@
 """Replaces kubectl with a program that responds from files. Only the objects that a test adds exist."""
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -1,7 +1,5 @@
 """Builds networks in every phase by running the operator's decisions against a model of the cluster."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from copy import deepcopy

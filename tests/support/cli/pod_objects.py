@@ -1,7 +1,5 @@
 """Presents the pods of the cluster model as kubectl returns them."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Hypothesis strategies for the ordinary ways in which people save and paste text, certificates and keys."""
 
-from __future__ import annotations
-
 import base64
 import codecs
 import json

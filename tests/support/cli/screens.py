@@ -1,7 +1,5 @@
 """Renders the status screen as plain text."""
 
-from __future__ import annotations
-
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.cli.cluster.network import Network

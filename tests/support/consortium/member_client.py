@@ -1,7 +1,5 @@
 """Acts as the members of a service in the tests and the demo, without the checks of the plugin and the agent."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

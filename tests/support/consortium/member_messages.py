@@ -1,7 +1,5 @@
 """Signs ballots, withdrawals and recovery shares with a key that the test holds."""
 
-from __future__ import annotations
-
 from ccf_operator.ccf.governance import messages
 from ccf_operator.ccf.governance.gov_api import Member
 from ccf_operator.ccf.governance.messages import Message

@@ -1,7 +1,5 @@
 """Generates consortium members, with keys and self-signed certificates, for the tests and the demo."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 

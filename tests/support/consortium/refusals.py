@@ -1,7 +1,5 @@
 """Puts a member agent's state directory into the state after one poll, without a service or a running agent."""
 
-from __future__ import annotations
-
 import contextlib
 import io
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Loads the sample application in examples/app."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Reads COSE_Sign1 messages with the simulator's code, which shares no CBOR or COSE library with the product."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -4,8 +4,6 @@ Services, nodes and members have short names, from which their keys and IDs are 
 "old", and "new" was recovered from it.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import json

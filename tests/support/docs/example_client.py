@@ -1,7 +1,5 @@
 """Imports the example client in docs/examples, which is not part of a package."""
 
-from __future__ import annotations
-
 import importlib.util
 import sys
 from pathlib import Path

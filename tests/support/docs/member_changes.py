@@ -1,7 +1,5 @@
 """Follows docs/operate/manage-members.md as alice, bob and carol, whose key files are in the directory."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable
 from pathlib import Path

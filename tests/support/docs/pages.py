@@ -4,8 +4,6 @@ Comments in a page's source say which test runs each block. `<!-- run by tests/i
 every command block until the next such comment. `<!-- not run: why -->` applies only to the next command block.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """A user's terminal: one shell that runs successive blocks of commands and answers their prompts."""
 
-from __future__ import annotations
-
 import base64
 import os
 import pty

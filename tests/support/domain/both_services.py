@@ -1,7 +1,5 @@
 """Builds situations in which the old service has come back, and the recovered one may already be open."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ccf_operator.api.attempt_status import AttemptPhase, Opening, Timeline

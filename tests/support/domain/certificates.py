@@ -1,7 +1,5 @@
 """Certificates with chosen validity periods."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from functools import cache
 

@@ -1,7 +1,5 @@
 """Small builders for the inputs of the operator's decisions. Times are seconds after `START`."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """CCFNetwork objects in every phase, with the health that deployment tools must report for each."""
 
-from __future__ import annotations
-
 import copy
 import functools
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Builds a volume whose ledger has many files."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Ledgers in the format of CCF 1.x: the nodes table holds the certificates, and signatures carry none."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

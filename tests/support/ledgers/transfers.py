@@ -1,7 +1,5 @@
 """History sources for a joiner's volume: a transfer from another volume over a real connection, or nothing."""
 
-from __future__ import annotations
-
 import threading
 from pathlib import Path
 from typing import Any

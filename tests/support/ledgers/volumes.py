@@ -1,7 +1,5 @@
 """Builds test volumes whose generations hold real ledgers, and the plans for the next generation."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -1,7 +1,5 @@
 """Writes test ledgers in CCF's format, with trusted nodes, transactions, signatures and recoveries."""
 
-from __future__ import annotations
-
 import base64
 import json
 import os

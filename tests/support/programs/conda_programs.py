@@ -1,7 +1,5 @@
 """Installs programs from conda-forge for the tests, and keeps them in the project's cache."""
 
-from __future__ import annotations
-
 import fcntl
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Installs the Debian packages that a test needs, if they are missing and the host allows it."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

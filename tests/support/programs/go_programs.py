@@ -1,7 +1,5 @@
 """Builds the programs under tests/go, which check our output with the same Go libraries that other tools use."""
 
-from __future__ import annotations
-
 import fcntl
 import json
 import os

@@ -1,7 +1,5 @@
 """Installs the npm packages that the lock files under tests/npm pin, and keeps them in the project's cache."""
 
-from __future__ import annotations
-
 import fcntl
 import hashlib
 import shutil

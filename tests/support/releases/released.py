@@ -1,7 +1,5 @@
 """The fixtures that each release wrote. See tests/fixtures/releases/README.md."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Iterator

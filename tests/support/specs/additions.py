@@ -1,7 +1,5 @@
 """A spec that uses every kind of addition to a node."""
 
-from __future__ import annotations
-
 TOKEN = {"name": "TOKEN", "valueFrom": {"secretKeyRef": {"name": "credentials", "key": "token"}}}
 AGENT = {
     "name": "agent",

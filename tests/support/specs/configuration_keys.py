@@ -1,7 +1,5 @@
 """Lists the keys in a node's configuration file, to compare them with the table of known keys."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

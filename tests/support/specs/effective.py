@@ -1,7 +1,5 @@
 """Builds the spec that decisions and renderers take, for tests that do not care about the default durability."""
 
-from __future__ import annotations
-
 from ccf_operator.api.durability import Durability
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.domain.default_durability import DefaultDurability, EffectiveSpec

@@ -1,7 +1,5 @@
 """JSON documents that are generated from a model, so that they cover every field and every enum value."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from copy import deepcopy
 from typing import Any

@@ -1,7 +1,5 @@
 """Builds the node orders that the rendering tests start from."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any

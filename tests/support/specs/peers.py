@@ -1,7 +1,5 @@
 """NetworkPolicy peers that the API server accepts, and mistakes for which it refuses the whole policy."""
 
-from __future__ import annotations
-
 from typing import Any
 
 

@@ -1,7 +1,5 @@
 """Proxy variables in the form that a container and `spec.env` share."""
 
-from __future__ import annotations
-
 from typing import Any
 
 PASSWORD = "hunter2"

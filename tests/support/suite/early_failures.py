@@ -1,7 +1,5 @@
 """A pytest plugin that prints each failure immediately, because an interrupted run never prints its summary."""
 
-from __future__ import annotations
-
 import os
 import sys
 

@@ -1,7 +1,5 @@
 """A pytest plugin that makes the tests independent of the signals, terminal and locale that pytest inherits."""
 
-from __future__ import annotations
-
 import locale
 import os
 import signal

@@ -1,7 +1,5 @@
 """A pytest plugin for `make golden`, which runs only the modules that use the `wording` fixture."""
 
-from __future__ import annotations
-
 import pytest
 
 

@@ -7,8 +7,6 @@ A level whose name ends in `&` runs in the background at the lowest priority, an
 levels leave idle. Its tests must not depend on time.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -3,8 +3,6 @@
 `--slice 3/24` deselects the extended tests of the other slices, and leaves all other tests selected.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """A pytest plugin that keeps the time limit for the teardown of a failed test. pytest cancels it at the failure."""
 
-from __future__ import annotations
-
 import faulthandler
 import sys
 

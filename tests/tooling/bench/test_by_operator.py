@@ -1,7 +1,5 @@
 """The benchmark must detect `AwaitingMembers` immediately, because any delay counts against the operator."""
 
-from __future__ import annotations
-
 import pytest
 
 from e2e.bench.by_operator import status_if_awaiting_members

@@ -1,7 +1,5 @@
 """The client benchmark compares the current operator with an earlier one."""
 
-from __future__ import annotations
-
 from argparse import Namespace
 from contextlib import contextmanager
 

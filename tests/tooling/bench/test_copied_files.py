@@ -1,7 +1,5 @@
 """The benchmark notices a node that copies files which its volume had."""
 
-from __future__ import annotations
-
 import pytest
 
 from e2e.bench.copied_files import check_copies, take_inventory

@@ -1,7 +1,5 @@
 """The benchmark's client does not count a refused one as a write."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import shutil

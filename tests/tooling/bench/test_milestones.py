@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from typing import Any
 
 from e2e.bench.milestones import Milestone, PodRoles, address, all_gone, pod_milestones

@@ -1,7 +1,5 @@
 """KUBERNETES_VERSION never selects another version than the one that it names."""
 
-from __future__ import annotations
-
 import pytest
 
 from e2e.cluster.binaries import MODULES, NEWEST, binaries_directory, cluster_binaries

@@ -1,7 +1,5 @@
 """The digest of an image's build inputs."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

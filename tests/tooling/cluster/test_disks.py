@@ -1,7 +1,5 @@
 """Power cuts, freezes and speed limits on real loop devices. `make demo-vm` also runs these tests on cgroup v2."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Saving and restoring named backups of etcd."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Names, archives and bases of images."""
 
-from __future__ import annotations
-
 import io
 import json
 import tarfile

@@ -1,7 +1,5 @@
 """Damage done to files of a volume."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

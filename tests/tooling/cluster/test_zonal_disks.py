@@ -1,7 +1,5 @@
 """The driver of the zonal disks, and power cuts of attached disks, on real loop devices."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """A screen that captures its output for tests."""
 
-from __future__ import annotations
-
 import io
 
 from rich.console import Console

@@ -1,7 +1,5 @@
 """The PATH contains only stub programs, so these tests cannot reach a kubeconfig, a cluster or a registry."""
 
-from __future__ import annotations
-
 import io
 import json
 import os

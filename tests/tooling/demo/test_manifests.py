@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import pytest
 
 from e2e.demo.manifests import image_values

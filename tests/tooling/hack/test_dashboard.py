@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.status import Phase

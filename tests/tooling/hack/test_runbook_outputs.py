@@ -1,7 +1,5 @@
 """The expected output in the manual matches what the code prints."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from types import SimpleNamespace
 

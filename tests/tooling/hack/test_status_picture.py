@@ -1,7 +1,5 @@
 """The README's picture matches the plugin's current output and loads nothing from the network."""
 
-from __future__ import annotations
-
 import re
 from xml.etree import ElementTree
 

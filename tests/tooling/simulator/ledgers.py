@@ -1,7 +1,5 @@
 """Ledgers of real CCF nodes, and their entries."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from simulator.ledger_format import split_entries

@@ -1,7 +1,5 @@
 """Raft nodes on a deterministic simulated network, which checks the invariants at every step."""
 
-from __future__ import annotations
-
 import hashlib
 import heapq
 import itertools

@@ -1,7 +1,5 @@
 """A service of one node without a network: a real store and ledger secrets, with the hooks governance needs."""
 
-from __future__ import annotations
-
 import datetime
 import json
 from collections.abc import Mapping

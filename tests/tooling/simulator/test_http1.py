@@ -1,7 +1,5 @@
 """The HTTP server on real sockets, with httpx as the client."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
 

@@ -1,7 +1,5 @@
 """How a version of CCF is chosen for a cluster and for the tests' own kubelets."""
 
-from __future__ import annotations
-
 import subprocess
 
 import pytest

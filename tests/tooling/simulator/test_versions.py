@@ -1,7 +1,5 @@
 """The simulated CCF versions: their order, their configuration keys, and the version that an image reports."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """A node reduced to its storage: it writes a ledger as the primary of a one-node service does."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime, timedelta
 from hashlib import sha256

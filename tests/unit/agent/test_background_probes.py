@@ -1,7 +1,5 @@
 """A probe that outlasts the poll that started it must neither hide an old service nor block a recovery."""
 
-from __future__ import annotations
-
 import asyncio
 from types import SimpleNamespace
 from unittest.mock import AsyncMock

@@ -1,7 +1,5 @@
 """The policy's `maxBlindTime`. The agent restarts before each poll, so it knows only what is on its disk."""
 
-from __future__ import annotations
-
 import json
 from datetime import timedelta
 

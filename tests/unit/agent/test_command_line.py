@@ -1,7 +1,5 @@
 """The commands and the state directory. No test here gets as far as polling."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import io

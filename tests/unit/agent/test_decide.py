@@ -1,7 +1,5 @@
 """Each decision of the member agent. The member is alice, who witnessed "old". "new" was recovered from it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

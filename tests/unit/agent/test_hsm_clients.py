@@ -1,7 +1,5 @@
 """Commands that behave like HSM clients: they start daemons, write to HOME and print messages."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

@@ -1,7 +1,5 @@
 """The keys, the external commands behind them, and the limits on what the agent signs."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import fcntl

@@ -1,7 +1,5 @@
 """`trust` and `reserve-share` cannot be undone, so they refuse a certificate that is probably the wrong file."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.agent import audit_log

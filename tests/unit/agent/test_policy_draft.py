@@ -1,7 +1,5 @@
 """The starting policy for nodes on SEV-SNP."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Which decisions reach the audit log while polls alternate."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.agent.repetitions import Repetitions

@@ -1,7 +1,5 @@
 """Format 1 of the agent's `state.json`. Never change the fixture: every later agent must read it."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

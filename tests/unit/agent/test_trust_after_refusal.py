@@ -1,7 +1,5 @@
 """When the agent names `trust`, and what that command reports about the record that it discards."""
 
-from __future__ import annotations
-
 import errno
 import json
 

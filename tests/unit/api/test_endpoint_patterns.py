@@ -1,7 +1,5 @@
 """No node receives an endpoint pattern that CCF cannot compile."""
 
-from __future__ import annotations
-
 import json
 import re
 

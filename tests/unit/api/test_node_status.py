@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.node_status import NodeRecord, StopReason

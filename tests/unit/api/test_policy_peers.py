@@ -1,7 +1,5 @@
 """A mistake in a NetworkPolicy peer costs only that peer, and is reported."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.exposure import NetworkPolicy

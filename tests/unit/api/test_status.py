@@ -1,7 +1,5 @@
 """An upgraded operator reads the status that an earlier release wrote in any phase."""
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 from pathlib import Path

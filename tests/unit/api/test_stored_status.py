@@ -1,7 +1,5 @@
 """The migrations of a stored status. tests/unit/releases applies them to what each release stored."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 
 import pytest

@@ -1,7 +1,5 @@
 """Reads reports of real SEV-SNP processors, which are not part of the repository."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A policy keeps its meaning if an editor or a web page changes its white space."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

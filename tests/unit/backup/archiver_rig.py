@@ -1,7 +1,5 @@
 """An archiver on a written ledger, a bucket in a directory, and a follower."""
 
-from __future__ import annotations
-
 from concurrent.futures import Executor, Future
 from pathlib import Path
 

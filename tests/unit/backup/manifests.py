@@ -1,7 +1,5 @@
 """Builds manifests without ledgers, for the tests of decisions about backups."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from ccf_operator.backup.manifest import Manifest, ServiceIdentity, StoredFile

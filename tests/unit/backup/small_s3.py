@@ -1,7 +1,5 @@
 """An S3 server in memory, on loopback. A test decides which requests it refuses, to model a server's limits."""
 
-from __future__ import annotations
-
 import socket
 import struct
 import threading

@@ -1,7 +1,5 @@
 """Tests the progress deadline. A file that blocks its readers stands for a volume whose storage is lost."""
 
-from __future__ import annotations
-
 import os
 import threading
 from collections.abc import Iterator

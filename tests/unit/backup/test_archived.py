@@ -1,7 +1,5 @@
 """A lifecycle rule moves objects to an archive tier, where they are listed but cannot be read."""
 
-from __future__ import annotations
-
 import hashlib
 from datetime import UTC, datetime, timedelta
 

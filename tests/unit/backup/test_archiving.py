@@ -1,7 +1,5 @@
 """Runs the archiver and the handover step by step, and reads the result with a follower."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Tests how backups are divided into branches, which one a restore uses, and who may add one."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 import pytest

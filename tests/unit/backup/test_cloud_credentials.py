@@ -1,7 +1,5 @@
 """Tests how the credentials and settings for Azure and GCS are read. No test here sends a request."""
 
-from __future__ import annotations
-
 import base64
 import os
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Tests which files a backup uploads, which ledgers it refuses, and what its verification detects."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """A restore finds the end of a log whose newest records were deleted."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from unittest.mock import Mock
 

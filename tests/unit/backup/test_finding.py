@@ -1,7 +1,5 @@
 """Tests the lookup of a stored backup for a CCFBackup that did not create it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests a follower whose volume has entries that the bucket has lost, and the work that a promotion waits for."""
 
-from __future__ import annotations
-
 import itertools
 import os
 import shutil

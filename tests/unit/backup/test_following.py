@@ -1,7 +1,5 @@
 """Tests the two readers of an archive: the follower of a standby, and the restore."""
 
-from __future__ import annotations
-
 import errno
 import itertools
 import os

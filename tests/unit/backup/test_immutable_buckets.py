@@ -1,7 +1,5 @@
 """Tests backups and retention in buckets that never replace an object, and that delete one only after a period."""
 
-from __future__ import annotations
-
 import hashlib
 from datetime import UTC, datetime, timedelta
 

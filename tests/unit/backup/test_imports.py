@@ -1,7 +1,5 @@
 """Only backup pods load the object storage library."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

@@ -1,7 +1,5 @@
 """Tests which files an incremental backup skips, and when it reads the whole ledger."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Errors for backup manifests that cannot be read."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.backup.manifest import BadManifest, load

@@ -1,7 +1,5 @@
 """The memory and the work that a ledger with many files costs."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -1,7 +1,5 @@
 """Tests the headers sent to an S3 server, and the errors reported for its responses."""
 
-from __future__ import annotations
-
 import hashlib
 import threading
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Backups on S3 servers that lack an optional feature, or that require one."""
 
-from __future__ import annotations
-
 import base64
 import gc
 import hashlib

@@ -1,7 +1,5 @@
 """Tests the restore of a backup to a new volume, from which a network then recovers."""
 
-from __future__ import annotations
-
 import json
 import threading
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Tests a restore to a volume that already holds the result of another `spec.restore`."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests which backups expire, and which files can be deleted."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests the copier and the restorer at a location that also has other branches or objects, and with wrong clocks."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """A failure of the storage is reported with its cause, and never as damage to a backup."""
 
-from __future__ import annotations
-
 import pytest
 from obstore.store import S3Store
 

@@ -1,7 +1,5 @@
 """Tests foreign objects whose names make the storage library fail an entire listing."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from unittest.mock import Mock

@@ -1,7 +1,5 @@
 """Tests the verification of existing backups and volume snapshots."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import shutil

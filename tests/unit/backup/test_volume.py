@@ -1,7 +1,5 @@
 """Backups on a volume: what is synced to disk, and file systems that lack features."""
 
-from __future__ import annotations
-
 import errno
 import os
 from pathlib import Path

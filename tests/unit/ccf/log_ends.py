@@ -1,7 +1,5 @@
 """The termination messages of real CCF 7.0.34 nodes, and the same output in other forms."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Builds the log line in which a node prints its attestation."""
 
-from __future__ import annotations
-
 import base64
 
 MEASUREMENT, HOST_DATA = "fb" * 48, "ff" * 32

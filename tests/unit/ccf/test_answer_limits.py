@@ -1,7 +1,5 @@
 """Every node client stops reading a response that exceeds its size limit."""
 
-from __future__ import annotations
-
 import asyncio
 import gzip
 import json

@@ -1,7 +1,5 @@
 """Classifies the reasons why a node does not respond, using real sockets."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import os

@@ -1,7 +1,5 @@
 """Consecutive polls share a connection, and return the same results as polls with separate connections."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from pathlib import Path

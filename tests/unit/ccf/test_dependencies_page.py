@@ -1,7 +1,5 @@
 """docs/development/ccf-dependencies.md lists every endpoint and ledger table of CCF that the code uses."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator

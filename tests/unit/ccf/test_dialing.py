@@ -1,7 +1,5 @@
 """Connections to an address that drops attempts. The backend is scripted, so nothing is sent."""
 
-from __future__ import annotations
-
 import asyncio
 from unittest.mock import Mock, patch
 

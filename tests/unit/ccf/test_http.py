@@ -1,7 +1,5 @@
 """Tests how a connection to a node handles malformed and unusual responses."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import closing
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A poll reads the platform from the node's attestation report, but only on request."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.node_status import NodePlatform

@@ -1,7 +1,5 @@
 """How `ProvenConnection` reads responses, and when it can be used again."""
 
-from __future__ import annotations
-
 import httpcore
 import httpx
 import pytest

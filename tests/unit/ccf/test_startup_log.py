@@ -1,7 +1,5 @@
 """No part of a node's startup log keeps a Secret. Every secret value here contains a tilde."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """From CCF 7.0.11, a node that is not in a service refuses `/node/state`. Its other answers still show its state."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

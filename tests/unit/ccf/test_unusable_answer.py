@@ -1,7 +1,5 @@
 """The clients report every answer that they cannot use, as bounded and printable data."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import timedelta

@@ -1,7 +1,5 @@
 """Builds a volume with two generations: a service's ledger, and the ledger that a later node wrote."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Collection
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Parses the plugin commands that appear in the documentation and in messages."""
 
-from __future__ import annotations
-
 import shlex
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Runs `init` and `create` in a temporary directory, and reads what they wrote."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Builds a member's session from a modelled network, without a cluster."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ccf_operator.ccf.node_responses import NodeAnswers

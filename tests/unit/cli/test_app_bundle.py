@@ -1,7 +1,5 @@
 """`app deploy --dry-run` reads the layouts of real applications, and leaves out what must stay private."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

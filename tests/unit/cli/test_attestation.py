@@ -1,7 +1,5 @@
 """Runs the plugin's commands against a TLS server on loopback that serves generated SEV-SNP evidence."""
 
-from __future__ import annotations
-
 import base64
 import json
 import threading

@@ -1,7 +1,5 @@
 """Tests how the plugin converts a backup address and its options into a location."""
 
-from __future__ import annotations
-
 import pytest
 import yaml
 

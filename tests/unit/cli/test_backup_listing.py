@@ -1,7 +1,5 @@
 """Tests `backups --from`: its options, its output, and the pod that it runs."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -1,7 +1,5 @@
 """Tests the objects that `backup` and `restore` create."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

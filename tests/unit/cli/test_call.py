@@ -1,7 +1,5 @@
 """`kubectl ccf call` against scripted TLS servers: what it sends, and when it sends nothing more."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import shlex

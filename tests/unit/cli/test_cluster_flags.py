@@ -1,7 +1,5 @@
 """Suggested commands select the same cluster and namespace as the command that printed them."""
 
-from __future__ import annotations
-
 import json
 from unittest.mock import AsyncMock
 

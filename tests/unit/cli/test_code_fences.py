@@ -1,7 +1,5 @@
 """A file that was copied with its Markdown code fence is refused, and the error names the fence."""
 
-from __future__ import annotations
-
 import base64
 import json
 

@@ -1,7 +1,5 @@
 """The wording of messages that commands print after they send something, or when there is nothing to decide."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.ccf.governance import messages

@@ -1,7 +1,5 @@
 """Tests `kubectl ccf constitution check` with the test constitution and with broken variants."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

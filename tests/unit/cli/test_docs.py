@@ -1,7 +1,5 @@
 """Commands that the documentation shows exist, with the options they are shown with."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A drill's twin has the durability of the original, also if the original has it only by default."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.cli.errors import Exit

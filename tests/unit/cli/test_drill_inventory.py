@@ -1,7 +1,5 @@
 """Tests that a drill deletes all of its own objects and no others."""
 
-from __future__ import annotations
-
 import errno
 import io
 

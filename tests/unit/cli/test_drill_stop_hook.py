@@ -1,7 +1,5 @@
 """Tests that a drill detects an image without the shell that `ignoreFirstSigterm` needs."""
 
-from __future__ import annotations
-
 from unittest.mock import AsyncMock
 
 import pytest

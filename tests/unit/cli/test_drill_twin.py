@@ -1,7 +1,5 @@
 """Tests what a drill's network keeps of the original, and which storage it uses."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from unittest.mock import AsyncMock, Mock
 

@@ -1,7 +1,5 @@
 """Tests when a drill refuses to start, which steps it has, and when a step passes."""
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace

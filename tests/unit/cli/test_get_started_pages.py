@@ -1,7 +1,5 @@
 """The get-started pages show the manifests that their commands write, and what `init` prints."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Tests what the plugin does and says if Flux, Argo CD or Helm manages a network."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

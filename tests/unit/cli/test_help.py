@@ -1,7 +1,5 @@
 """The help groups the commands, and every command shows an example that parses."""
 
-from __future__ import annotations
-
 import re
 import shlex
 

@@ -1,7 +1,5 @@
 """The plugin shows what a recovery lost, and which candidate came from the archive."""
 
-from __future__ import annotations
-
 import pytest
 from rich.console import RenderableType
 

@@ -1,7 +1,5 @@
 """Tests the directory that `init` writes, and the input that `init` and `create` refuse."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Tests `init --unattended`."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The plugin generates private key files, and never overwrites one."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest

@@ -1,7 +1,5 @@
 """Networks and roles get their own keys and saved paths, and the files of release 0.3.0 keep working."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`--known-txid` passes only if the node shows that its ledger contains the transaction."""
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """kubectl gets the user's policy for credential plugins, and no other preference."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`check -f` reports the references that lead to no object."""
 
-from __future__ import annotations
-
 from unittest.mock import AsyncMock, Mock
 
 import pytest

@@ -1,7 +1,5 @@
 """A new node closes members' connections until it has committed its certificate, so a session waits for it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

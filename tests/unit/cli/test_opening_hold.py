@@ -1,7 +1,5 @@
 """The plugin neither opens a service nor submits a share while the operator holds the service back."""
 
-from __future__ import annotations
-
 from unittest.mock import AsyncMock
 
 import pytest

@@ -1,7 +1,5 @@
 """The first lines of the status screen during an outage."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import replace

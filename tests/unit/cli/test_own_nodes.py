@@ -1,7 +1,5 @@
 """The plugin waits for the key of a joiner only while the operator can still learn it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

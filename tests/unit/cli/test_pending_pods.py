@@ -1,7 +1,5 @@
 """Members reach a node whose pod is Pending only because a sidecar cannot start."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.cli.cluster.network import from_objects

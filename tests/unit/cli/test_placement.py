@@ -1,7 +1,5 @@
 """Tests how the plugin shows the placement and requests a rebalance."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.placement_status import NodeMove, PlacementStatus

@@ -1,7 +1,5 @@
 """`kubectl ccf policy template` prints the part of a node's pod that determines the host data."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

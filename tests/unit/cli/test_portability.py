@@ -1,7 +1,5 @@
 """Tests what the plugin does differently on Windows, on macOS and without the JavaScript engine, by imitating them."""
 
-from __future__ import annotations
-
 import io
 import json
 import os

@@ -1,7 +1,5 @@
 """The rules of `kubectl ccf check`."""
 
-from __future__ import annotations
-
 import inspect
 from datetime import UTC, datetime, timedelta
 from unittest.mock import AsyncMock, Mock

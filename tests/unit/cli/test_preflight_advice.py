@@ -1,7 +1,5 @@
 """The advice of `kubectl ccf check` for common first mistakes."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import UTC, datetime
 from unittest.mock import create_autospec

@@ -1,7 +1,5 @@
 """`check` reports an operator member that cannot act."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from unittest.mock import AsyncMock
 

@@ -1,7 +1,5 @@
 """`kubectl ccf check` reports the policies that would stop a network, whether they refuse an object or change it."""
 
-from __future__ import annotations
-
 import copy
 import json
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """`kubectl ccf check` reports the settings that keep a recovery from starting."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from unittest.mock import create_autospec
 

@@ -1,7 +1,5 @@
 """What a member sees of a proposal or a ballot, and which of them the plugin refuses to sign."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

@@ -1,7 +1,5 @@
 """A refused pod update is quoted with only the names of the changed fields."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.cli.preflight.admission import DryRunContext

@@ -1,7 +1,5 @@
 """Tests that each approval of a restore shows the name, the time and the TxID of the backup."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Member commands use the saved paths unless options or variables name other files."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The plugin handles the empty value of an unset shell variable and repeated options, and reads files from pipes."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import shlex

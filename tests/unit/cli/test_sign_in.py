@@ -1,7 +1,5 @@
 """A credential plugin asks the user to sign in on kubectl's standard error, and kubectl waits until they have."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from dataclasses import dataclass

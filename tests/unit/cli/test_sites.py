@@ -1,7 +1,5 @@
 """Runs `failover`, `switchover` and `status` against two simulated sites, whose operators judge the decisions."""
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 from functools import cache

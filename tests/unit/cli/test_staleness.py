@@ -1,7 +1,5 @@
 """What the plugin shows if the cluster changes and the operator does not reconcile."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The plugin imports only what a command line needs."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

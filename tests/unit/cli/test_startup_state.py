@@ -1,7 +1,5 @@
 """The plugin shows the state of a node that refuses `/node/state` as it does on older CCF releases."""
 
-from __future__ import annotations
-
 from ccf_operator.api.attempt_status import CandidateStage
 from ccf_operator.cli.commands.status import Observation, document
 from ccf_operator.cli.views.attempt_view import describe_progress

@@ -1,7 +1,5 @@
 """Runs `recovery abort` against a simulated network whose old nodes outlived a taint."""
 
-from __future__ import annotations
-
 import json
 import shlex
 

@@ -1,7 +1,5 @@
 """The plugin gives a member's share to one successor of a service, and never blocks an ordinary later recovery."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.cli.arguments.key_files import config_directory

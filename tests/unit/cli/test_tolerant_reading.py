@@ -1,7 +1,5 @@
 """The plugin reads a status from a newer operator, and refuses to sign if that depends on an unknown value."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Options for object storage are never silently ignored for a PVC or a VolumeSnapshot."""
 
-from __future__ import annotations
-
 import json
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """Tests command lines with --url that need no running service."""
 
-from __future__ import annotations
-
 import socket
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Every file that the plugin reads gives the clean result or a refusal, and what it prints is safe to use."""
 
-from __future__ import annotations
-
 import base64
 import io
 import json

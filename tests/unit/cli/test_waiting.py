@@ -1,7 +1,5 @@
 """Tests when `create` and `reopen` stop waiting for the operator, and which signals cancel a wait."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 import sys

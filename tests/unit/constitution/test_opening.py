@@ -1,7 +1,5 @@
 """Tests the evaluation of whether members could open a recovered service, and its limits."""
 
-from __future__ import annotations
-
 import asyncio
 import pickle
 import subprocess

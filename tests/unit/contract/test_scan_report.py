@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.contract.scan_report import ManifestSummary, ScanReport, dump_report, parse_report

@@ -1,7 +1,5 @@
 """A minimal in-memory API server behind the interface of the Kubernetes client library."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import dataclass, field

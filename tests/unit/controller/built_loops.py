@@ -1,7 +1,5 @@
 """Builds network loops that have no API server."""
 
-from __future__ import annotations
-
 from ccf_operator.controller.execute.executor import Executor
 from ccf_operator.controller.networks.loop import NetworkLoop
 from ccf_operator.controller.networks.reconcile import Reconciler

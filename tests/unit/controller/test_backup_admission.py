@@ -1,7 +1,5 @@
 """The objects of a backup have the network's metadata, and a refused confirmation causes no stream of pods."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import timedelta
 

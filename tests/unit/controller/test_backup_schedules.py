@@ -1,7 +1,5 @@
 """The metrics of schedules, and the failures that only the controller can see."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """The backup controller finishes the work that it finds in the API server, even if another operator started it."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 from typing import Any

@@ -1,7 +1,5 @@
 """Tests that an operator with an outdated view of a backup or a schedule does not overwrite another operator's work."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from typing import Any
 

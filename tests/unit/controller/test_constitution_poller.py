@@ -1,7 +1,5 @@
 """Tests when the operator reads and evaluates a constitution."""
 
-from __future__ import annotations
-
 import asyncio
 from unittest.mock import AsyncMock, Mock
 

@@ -1,7 +1,5 @@
 """The operator tries other forms of a refused helper pod, and deletes one that it cannot confirm."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 import pytest

@@ -1,7 +1,5 @@
 """Settings that work around the behaviour of kopf."""
 
-from __future__ import annotations
-
 import kopf
 
 from ccf_operator.controller.watches.kopf_handlers import configure

@@ -1,7 +1,5 @@
 """Runs the leader election of two replicas on a fake clock, against an API server that is slow or fails."""
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import random

@@ -1,7 +1,5 @@
 """Tests how the executor applies the Service for members and the label that it selects."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from unittest.mock import AsyncMock
 

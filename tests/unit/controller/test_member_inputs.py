@@ -1,7 +1,5 @@
 """The first node gets clean files however they were saved, and members that cannot work are refused."""
 
-from __future__ import annotations
-
 import base64
 from dataclasses import replace
 

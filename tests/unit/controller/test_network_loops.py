@@ -1,7 +1,5 @@
 """Tests which events start a network's loop and which events wake it."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import weakref

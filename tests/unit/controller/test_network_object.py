@@ -1,7 +1,5 @@
 """The operator does not guess at an invalid spec or status, and the object can still be deleted."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests which changes wake an idle network."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections import Counter

@@ -1,7 +1,5 @@
 """A wait that counts from a pod's future timestamp begins when the operator first sees it."""
 
-from __future__ import annotations
-
 from ccf_operator.contract.archive import ArchiveReport, Result
 from ccf_operator.controller.observe.pod_times import PodTimes
 from ccf_operator.domain.helper_pods.policy import SHARED_ROLES, Kind

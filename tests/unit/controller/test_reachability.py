@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 
 from ccf_operator.controller.observe.reachability import REMEMBERED, Reachability

@@ -1,7 +1,5 @@
 """Tests what the backup controller does for a cluster restore, before and after it happens."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Tests what a backup and a schedule report when the API server rejects their objects."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """The observer reads the end of an unregistered joiner's log, and the start only if SEV-SNP could be the cause."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

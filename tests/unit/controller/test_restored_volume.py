@@ -1,7 +1,5 @@
 """Tests how the executor offers and withdraws a restored PVC."""
 
-from __future__ import annotations
-
 from unittest.mock import AsyncMock
 
 import pytest

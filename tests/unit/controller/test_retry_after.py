@@ -1,7 +1,5 @@
 """Background work respects the API server's Retry-After header."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager, asynccontextmanager

@@ -1,7 +1,5 @@
 """Tests the operator when a mesh blocks the connections of `stage`, or keeps a helper pod running."""
 
-from __future__ import annotations
-
 import asyncio
 
 from ccf_operator.api.node_status import LedgerHistory, TerminationEvidence

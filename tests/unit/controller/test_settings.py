@@ -1,7 +1,5 @@
 """Tests loading the settings. An error names the setting that is missing or invalid."""
 
-from __future__ import annotations
-
 import os
 from unittest.mock import patch
 

@@ -1,7 +1,5 @@
 """Each network belongs to one shard, and few networks move when a shard is added."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.controller.replicas.sharding import Shard

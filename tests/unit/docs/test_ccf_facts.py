@@ -1,7 +1,5 @@
 """The code cites docs/development/ccf-facts.md by section number, so each cited section must exist."""
 
-from __future__ import annotations
-
 import re
 
 from support.docs.pages import ROOT

@@ -1,7 +1,5 @@
 """The examples name the newest release of CCF, and the example image matches the defaults of the spec."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from hack import limits_page
 from support.docs.pages import ROOT
 

@@ -1,7 +1,5 @@
 """Every complete manifest of the operator's kinds in the documentation is valid."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """The maturity table and the pages agree on which features are experimental."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Every command in a procedure is run by a test or says why not, and every link and page can be reached."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

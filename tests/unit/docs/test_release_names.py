@@ -1,7 +1,5 @@
 """Users know releases by version. Only the contributing page maps versions to commits."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A table in a runbook selects a procedure. It does not contain one."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Checks that the runbooks, their triage tables, the reasons and the alerts agree."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

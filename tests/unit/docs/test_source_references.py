@@ -1,7 +1,5 @@
 """The modules and functions that the architecture and the recovery rules name exist."""
 
-from __future__ import annotations
-
 import re
 
 from support.docs.pages import ROOT

@@ -1,7 +1,5 @@
 """Every stored timestamp has a role, which decides how a time in the future is corrected."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import get_args, get_origin
 

@@ -1,7 +1,5 @@
 """Tools that wait for a network get the correct health in every phase."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Which specs require SEV-SNP, and what `allowVirtual` changes."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 import pytest

@@ -1,7 +1,5 @@
 """The operator's decisions while the API server rejects its requests."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

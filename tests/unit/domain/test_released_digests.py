@@ -4,8 +4,6 @@ The status stores these digests. If one changed, an operator upgrade would repla
 update the expected values, and leave this spec as it is when you add a field.
 """
 
-from __future__ import annotations
-
 import yaml
 
 from ccf_operator.domain import spec_digests

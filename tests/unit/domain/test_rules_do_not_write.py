@@ -3,8 +3,6 @@
 `lint-imports` checks the other half: no rule can import `Draft` or a step.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from pathlib import Path

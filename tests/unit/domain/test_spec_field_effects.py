@@ -4,8 +4,6 @@ The fields of a section, such as `pods.labels`, are classified separately. Lists
 because `spec_digests.py` cannot leave out a part of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from types import UnionType
 from typing import get_args

@@ -1,7 +1,5 @@
 """The references in a spec are resolved, or reported with a message that explains the fix."""
 
-from __future__ import annotations
-
 import datetime
 import re
 from typing import Any

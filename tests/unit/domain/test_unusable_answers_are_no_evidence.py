@@ -1,7 +1,5 @@
 """An error or an unknown value from a node never supports a decision that stops nodes or abandons an attempt."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """An operator that is upgraded during a recovery continues the existing attempt."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Tests the settings for connections to the API server. No test here opens a connection."""
 
-from __future__ import annotations
-
 import traceback
 
 import certifi

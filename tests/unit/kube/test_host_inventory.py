@@ -1,7 +1,5 @@
 """The inventory shows each network which Kubernetes nodes it could use."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.pod_settings import Pods

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from datetime import datetime
 
 from ccf_operator.kube.micro_time import micro_time

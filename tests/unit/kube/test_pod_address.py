@@ -1,7 +1,5 @@
 """Tests which pod IP the operator queries. CCF listens only on IPv4."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

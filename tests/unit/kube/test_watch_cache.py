@@ -1,7 +1,5 @@
 """Tests the contents of the watch cache, and when it falls back to the API server."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any
 

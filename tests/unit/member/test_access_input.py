@@ -1,7 +1,5 @@
 """URLs, responses and witness documents that a member's tools must accept or reject."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

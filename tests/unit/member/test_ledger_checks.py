@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.member.ledger_checks import check_lineage, check_no_rollback, check_transaction

@@ -1,7 +1,5 @@
 """The plugin and the member agent apply the same rule to a proposal that opens a service."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 from unittest.mock import AsyncMock, Mock
 

@@ -1,7 +1,5 @@
 """Tests the patterns of `allowedSecrets`, and the references that they apply to."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

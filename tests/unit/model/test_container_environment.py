@@ -1,7 +1,5 @@
 """The values of a container's variables follow the rules of the kubelet."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.model.container_environment import UNREAD, environment_of

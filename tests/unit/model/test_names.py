@@ -1,7 +1,5 @@
 """Generated names are distinct DNS labels, and their counters can be parsed."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Today's member agent reads the state, the audit log and the policy of each released agent."""
 
-from __future__ import annotations
-
 import json
 import shutil
 

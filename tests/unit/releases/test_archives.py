@@ -1,7 +1,5 @@
 """Today's code reads and continues the archive and the standby's volume of each release."""
 
-from __future__ import annotations
-
 import shutil
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Files that a later release wrote are refused with both versions in the message, and stay untouched."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from datetime import timedelta

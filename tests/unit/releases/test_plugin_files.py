@@ -1,7 +1,5 @@
 """Today's plugin finds the keys, the saved key paths and the records of each released plugin."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The API server stores the CRD's defaults in every spec, so a release cannot change one."""
 
-from __future__ import annotations
-
 from ccf_operator.domain.spec_digests import first_node_digest, probe_digest
 from support.domain.given import inputs, spec
 

@@ -1,7 +1,5 @@
 """The current code reads the data that each release stored, without loss."""
 
-from __future__ import annotations
-
 import json
 import shutil
 

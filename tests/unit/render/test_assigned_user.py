@@ -1,7 +1,5 @@
 """Pods whose user ID the platform assigns."""
 
-from __future__ import annotations
-
 from ccf_operator.api.node_status import Command
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest
 from ccf_operator.kube.parsing.pods import pod_view

@@ -1,7 +1,5 @@
 """The volumes, credentials and identity of backup pods."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The rendered CCF configuration matches the simulator's copy of CCF's schema, and has the intended values."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import replace

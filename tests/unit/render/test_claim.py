@@ -1,7 +1,5 @@
 """The PVC of a ledger, which outlives its node and its network."""
 
-from __future__ import annotations
-
 from ccf_operator.model import labels
 from ccf_operator.render.claim import claim
 from support.specs.orders import NETWORK, NODE, VOLUME, spec

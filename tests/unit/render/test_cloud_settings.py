@@ -1,7 +1,5 @@
 """Helper pods have the annotations and the SELinux level that managed clusters need."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.cli.preflight.storage import judge_selinux

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import json
 
 from ccf_operator.api.node_status import Machine

@@ -1,7 +1,5 @@
 """The immutable ConfigMap that holds all the files of a node."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Each CCF version gets a valid configuration, with every setting from the spec that it supports."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from copy import deepcopy

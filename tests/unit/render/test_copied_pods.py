@@ -1,7 +1,5 @@
 """A copy of a helper pod does nothing, and the operator stops it. The tests follow a pod from its manifest."""
 
-from __future__ import annotations
-
 import os
 from copy import deepcopy
 from unittest.mock import patch

@@ -1,7 +1,5 @@
 """Which pods each PodDisruptionBudget protects."""
 
-from __future__ import annotations
-
 import itertools
 from typing import Any
 

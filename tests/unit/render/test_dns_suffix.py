@@ -1,7 +1,5 @@
 """The objects of a node that publishes its name under a DNS suffix."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

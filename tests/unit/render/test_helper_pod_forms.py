@@ -1,7 +1,5 @@
 """A helper pod has forms that a policy admits if it admits the nodes."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests the resources and the identity of helper pods."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 import pytest

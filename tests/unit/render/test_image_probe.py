@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.domain.effects import ProbeImage
 from ccf_operator.domain.spec_digests import probe_digest

@@ -1,7 +1,5 @@
 """A monitoring agent can load its own packages into every Python process, through PYTHONPATH and `sitecustomize`."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """IP ranges are rendered in the only form that Kubernetes 1.36 and later accept."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.exposure import Services

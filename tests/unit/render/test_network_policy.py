@@ -3,8 +3,6 @@
 These tests evaluate the rendered policy against the rendered pods, with the rules of `networking.k8s.io/v1`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

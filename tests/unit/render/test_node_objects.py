@@ -1,7 +1,5 @@
 """The digest that links a node's pod to its ConfigMap."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

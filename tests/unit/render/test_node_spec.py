@@ -1,7 +1,5 @@
 """The inputs that are required to render a node. Guessing a missing one would start the wrong process."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """`spec.objectMetadata` adds labels and annotations to an object, and changes nothing else."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 
 import pytest

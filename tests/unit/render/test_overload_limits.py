@@ -1,7 +1,5 @@
 """A synchronous node refuses requests early, unless the spec sets its own limits."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

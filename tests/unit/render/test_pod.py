@@ -1,7 +1,5 @@
 """The security, lifecycle and scheduling settings of a node's pod."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A proxy in `spec.env` does not apply to the connections between nodes."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.node_status import Command

@@ -1,7 +1,5 @@
 """Tests what a node gets for the primary Service and for redirections."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

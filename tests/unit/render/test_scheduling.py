@@ -1,7 +1,5 @@
 """The scheduling terms of a node's pod count only the nodes that stay, and keep the pod with its disk."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.node_status import Command, Placement, Staging

@@ -1,7 +1,5 @@
 """The ConfigMap that publishes the service identity to clients."""
 
-from __future__ import annotations
-
 from datetime import datetime
 
 import pytest

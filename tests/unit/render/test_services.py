@@ -1,7 +1,5 @@
 """Which pods each Service selects."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from ccf_operator.api.node_status import Command

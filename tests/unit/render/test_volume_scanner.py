@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.model import labels
 from ccf_operator.model.names import NetworkRef

@@ -1,7 +1,5 @@
 """The operator and its libraries log one JSON object per line."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

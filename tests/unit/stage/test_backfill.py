@@ -1,7 +1,5 @@
 """A joiner starts from a snapshot, and a backfill copies the earlier ledger later. The transfers are real."""
 
-from __future__ import annotations
-
 import errno
 import shutil
 from dataclasses import replace

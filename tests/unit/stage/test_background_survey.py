@@ -1,7 +1,5 @@
 """Verifying a ledger during its transfer shortens the later survey and does not change its result."""
 
-from __future__ import annotations
-
 import shutil
 import threading
 from pathlib import Path

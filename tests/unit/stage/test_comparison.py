@@ -1,7 +1,5 @@
 """A comparer pod checks the files that a candidate has no time to compare before it starts."""
 
-from __future__ import annotations
-
 import itertools
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Before the opening, `stage` compares only the files that CCF needs."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A new pod reaches its peers although the network plugin refuses its first connections."""
 
-from __future__ import annotations
-
 import socket
 from concurrent.futures import ThreadPoolExecutor
 

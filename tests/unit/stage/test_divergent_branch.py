@@ -4,8 +4,6 @@ The joiner's old node wrote them in view 2. The winner became the primary of vie
 committed them as the primary of view 4, and a power cut can erase every entry of that view.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from contextlib import closing

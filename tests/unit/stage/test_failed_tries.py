@@ -1,7 +1,5 @@
 """A candidate removes the generations of its earlier tries, unless one of them can hold a commit (rule 21)."""
 
-from __future__ import annotations
-
 import filecmp
 import os
 import shutil

@@ -1,7 +1,5 @@
 """`stage find` looks for one transaction in the files of a real CCF node."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Volumes that are full although they report free bytes: quotas, exhausted inodes, missing statistics."""
 
-from __future__ import annotations
-
 import errno
 import os
 import tempfile

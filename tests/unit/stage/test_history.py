@@ -1,7 +1,5 @@
 """A candidate shortens its replay by starting from a snapshot of the service that it recovers."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os

@@ -1,7 +1,5 @@
 """Each node waits for `stage`, and imports take most of its time. It must load only the libraries that a plan needs."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

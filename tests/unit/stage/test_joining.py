@@ -1,7 +1,5 @@
 """A joiner gets a snapshot and history from its own volume or from another one. The transfers are real."""
 
-from __future__ import annotations
-
 import errno
 import json
 import shutil

@@ -1,7 +1,5 @@
 """`list` shows an administrator which service each generation holds, and how far its ledger reaches."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The work and memory of helpers stay bounded on a volume with many files or generations."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os

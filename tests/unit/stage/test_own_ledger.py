@@ -3,8 +3,6 @@
 Its committed files end at 2.167, and its last signature is 2.183. Entry 174 records the snapshot at 167.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 

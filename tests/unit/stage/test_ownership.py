@@ -1,7 +1,5 @@
 """Files that are unreadable because a node wrote them as another user are not treated as damaged."""
 
-from __future__ import annotations
-
 import os
 import tempfile
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """A receiver stores only complete ledger files and snapshots from a sender that knows the token."""
 
-from __future__ import annotations
-
 import json
 import socket
 import ssl

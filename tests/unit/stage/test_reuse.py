@@ -1,7 +1,5 @@
 """The rule for the committed files that a joiner keeps."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.model.txid import TxID

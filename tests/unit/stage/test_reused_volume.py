@@ -1,7 +1,5 @@
 """A joiner starts on a volume that a retired node has left."""
 
-from __future__ import annotations
-
 import shutil
 
 import pytest

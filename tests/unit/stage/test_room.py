@@ -1,7 +1,5 @@
 """After repeated recoveries, a volume holds the ledger once, plus the entries after the last snapshot for each."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The scrubber verifies a volume, which is mounted read-only except for the paths that it may change."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from contextlib import closing

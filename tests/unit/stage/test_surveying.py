@@ -1,7 +1,5 @@
 """A checkpoint on the volume lets later pods skip the files that are already verified."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import time

@@ -1,7 +1,5 @@
 """Keeps an archive up to date with a running node, and continues through outages of the node and of the storage."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from concurrent.futures import Executor, Future

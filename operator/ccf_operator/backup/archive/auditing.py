@@ -1,7 +1,5 @@
 """Checks a part of an archive every hour. It uploads unusable files again, and leaves records to the shipper."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Claims an archive for a recovery, so that no other site recovers the same service."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from ccf_operator.backup.archive import rules

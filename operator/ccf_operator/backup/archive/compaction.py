@@ -1,7 +1,5 @@
 """Deletes the obsolete records of an archive's log. The module `log` explains why each deletion is delayed."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from itertools import islice

@@ -4,8 +4,6 @@ Each record names the digest of the record before it. A record is damaged if it 
 or if a rival wrote it. A rival is another network that has claimed the archive under the number of a lost record.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import partial

@@ -10,8 +10,6 @@ numbers of the old one from 1. If both logs are deleted, the newest versions of 
 Records 3 and 5 each end a log. A restore needs the one whose ledger reaches further.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 

@@ -8,8 +8,6 @@ decision. One that appears during the watch may be a late upload. A second one n
 still serves.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Finds the chunks and snapshots of an archive that readers cannot use."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Follows an archive onto generation 0 of a volume, until the volume's network claims the archive for a recovery."""
 
-from __future__ import annotations
-
 import shutil
 import time
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Verifies and uploads the closed chunks and the snapshot that an archive's next index lists."""
 
-from __future__ import annotations
-
 from collections.abc import Container
 from dataclasses import replace
 from datetime import UTC, datetime

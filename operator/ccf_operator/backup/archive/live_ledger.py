@@ -1,7 +1,5 @@
 """Reads the committed part of a ledger while its node appends to, truncates and renames the files."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -4,8 +4,6 @@ Only verified entries are written, and they overwrite files in place. Only `trim
 a crash at any point, `load` therefore finds every verified entry without the archive.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Container, Iterator

@@ -1,7 +1,5 @@
 """Appends records to the log of an archive, and repairs it. The module `log` explains when a record is genuine."""
 
-from __future__ import annotations
-
 import time
 from bisect import bisect_right
 from collections.abc import Callable, Iterator, Sequence

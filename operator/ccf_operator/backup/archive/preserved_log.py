@@ -1,7 +1,5 @@
 """Lets a restore read the records that a deletion or a later upload hides in a versioned bucket."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from math import inf
 

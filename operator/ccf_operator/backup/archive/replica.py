@@ -1,7 +1,5 @@
 """Keeps a verified copy of an archive's ledger in a directory, for a standby or a restore."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import time

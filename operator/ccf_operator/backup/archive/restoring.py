@@ -1,7 +1,5 @@
 """Restores an archive to a volume, up to its end or to an earlier signature."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from math import inf
 from pathlib import Path

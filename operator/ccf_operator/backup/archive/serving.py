@@ -4,8 +4,6 @@ The role of a node proves nothing: a primary keeps it for an election timeout af
 names that primary for another one. Only the primary reports when each backup last responded.
 """
 
-from __future__ import annotations
-
 from contextlib import closing
 from datetime import timedelta
 from math import inf

@@ -1,7 +1,5 @@
 """Extends an archive to a committed transaction on a volume. It verifies every byte before it uploads it."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress

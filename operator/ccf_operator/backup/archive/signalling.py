@@ -3,8 +3,6 @@
 This runs in its own thread, so that neither a long transfer nor a failing signal delays the other.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable

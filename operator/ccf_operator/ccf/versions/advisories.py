@@ -3,8 +3,6 @@
 An advisory is only a warning. It never stops a node from starting, and it never affects the health of a network.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import date
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """Selects the features that a node's interface offers to operators and other nodes (`enabled_operator_features`)."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from enum import StrEnum
 from typing import Final

@@ -5,8 +5,6 @@ the current state from the API server, and raise an exception if the effect is n
 write further, so a write that must not undo a newer one also requires a resourceVersion.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any

@@ -5,8 +5,6 @@ others, and the next reconcile requests it again. The safety checks that run imm
 `effect_checks.py`, and `jobs.py` decides which effects run together.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import secrets

@@ -3,8 +3,6 @@
 A reconcile that waited for a silent webhook would stop watching the nodes, and could not remove a label in time.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Coroutine, Hashable, Sequence
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ An admission webhook can delay each write by half a minute, so a job can outlast
 compare the jobs that a plan wants with those that are still running. `job_runner.py` runs them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Iterable
 from dataclasses import dataclass
 

@@ -3,8 +3,6 @@
 It never changes an object that belongs to another owner. It remembers what it applied, to avoid repeated requests.
 """
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import Callable, Mapping, Sequence

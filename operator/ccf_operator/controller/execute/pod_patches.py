@@ -1,7 +1,5 @@
 """Sends the changes to one pod's labels and annotations in a single request, because each request repeats admission."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Sequence
 
 from ccf_operator.api.obstacle_status import ObstacleReason

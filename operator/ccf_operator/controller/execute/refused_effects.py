@@ -4,8 +4,6 @@ The state is kept only in memory, so a restarted operator retries everything. Th
 ends immediately if the effect's inputs or target object change, or if another effect of the same kind succeeds.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Hashable, Iterable
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Reads which ledgers the CCFBackups and CCFArchives have stored."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 

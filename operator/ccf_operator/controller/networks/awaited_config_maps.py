@@ -5,8 +5,6 @@ is not practical: users create these ConfigMaps without the operator's label, an
 is expensive.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable

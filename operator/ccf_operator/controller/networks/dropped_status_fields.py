@@ -5,8 +5,6 @@ label, makes that loss permanent. The operator must not decide based on such a s
 fields as if they had never been set.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable, Iterable

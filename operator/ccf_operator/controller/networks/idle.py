@@ -6,8 +6,6 @@ reconcile writes nothing and executes nothing, so no status and no action ever d
 work, a normal reconcile follows, which reads from the API server.
 """
 
-from __future__ import annotations
-
 import math
 import random
 import time

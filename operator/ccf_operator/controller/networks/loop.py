@@ -4,8 +4,6 @@
 module does the waiting and reports errors. No error stops the loop, because that would leave a network unmanaged.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ Each reconcile ends with an `Outcome`, and so does each idle period. `transition
 and the delay before the next reconcile. It is pure: `controller.networks.loop` does the waiting.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 

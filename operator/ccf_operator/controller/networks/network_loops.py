@@ -3,8 +3,6 @@
 The first event about a CCFNetwork starts its loop. Later events only wake the loops that they concern.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ The monitor sends a few small requests over persistent connections. Any differen
 new one. That reconcile queries the nodes again, so no action depends only on what the monitor saw.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import random

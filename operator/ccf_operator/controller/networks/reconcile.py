@@ -5,8 +5,6 @@ any line leaves a state from which the next reconcile continues. If another writ
 plan is discarded. `controller.networks.loop` decides when a reconcile runs.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Sequence

@@ -4,8 +4,6 @@ When the operator starts or a Kubernetes node is lost, hundreds of networks are 
 would compete for CPU until healthy nodes appeared unresponsive. That would trigger more reconciles, without end.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import AsyncIterator, Callable, Mapping

@@ -4,8 +4,6 @@ Effects are safe only after the status that records them is stored. Every write 
 top of the object that the decision was based on, or raises an error.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The event that wakes a network's loop. It also records why and when it was set."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 

@@ -8,8 +8,6 @@ There are two ways to use the reader. `latest` returns the last known values and
 give a read a limited time, and return each value only once.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Collection, Hashable, Iterable

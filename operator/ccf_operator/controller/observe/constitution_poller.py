@@ -3,8 +3,6 @@
 The constitution is read again when the ledger has grown. It is evaluated again only if it or the members changed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Finds out in the background which StorageClass a Pending PVC would get if it were created again."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any

@@ -4,8 +4,6 @@ The API server scans all Events of a namespace to find those about one object. T
 for objects that have been stuck for a few seconds, one object at a time, and less often the longer they stay stuck.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping

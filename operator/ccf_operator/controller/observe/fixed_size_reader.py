@@ -3,8 +3,6 @@
 The operator may not read StorageClasses, so it requests a larger size in a dry run.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Awaitable, Callable
 

@@ -4,8 +4,6 @@ A reconcile waits briefly for the answer. If the primary is slow, the read conti
 reconcile uses its result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Protocol
 

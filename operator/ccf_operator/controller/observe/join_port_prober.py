@@ -1,7 +1,5 @@
 """Tests in the background whether the operator can reach the join ports, which the NetworkPolicy closes to it."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Mapping

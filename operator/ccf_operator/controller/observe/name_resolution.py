@@ -5,8 +5,6 @@ its target, the operator usually cannot resolve it either. They also show when t
 has appeared.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import socket

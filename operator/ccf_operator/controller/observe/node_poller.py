@@ -4,8 +4,6 @@ How long a reconcile waits for a node depends on how the node answered before. A
 background, and the next reconcile uses its result.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Container, Mapping
 from dataclasses import dataclass, replace

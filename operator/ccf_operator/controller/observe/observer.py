@@ -3,8 +3,6 @@
 The objects come from the API server, or from the watch cache when the loop only confirms that a network is idle.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import Counter

@@ -3,8 +3,6 @@
 The operator cannot change these timestamps, so it remembers when it first saw each. A restart begins the wait again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from datetime import datetime

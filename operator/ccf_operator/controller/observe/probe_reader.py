@@ -5,8 +5,6 @@ and ID, appear only in the pod's log. A container that succeeds leaves no termin
 only its last lines, which on a busy node begin after the cause.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections.abc import Awaitable, Callable, Collection, Mapping

@@ -3,8 +3,6 @@
 All observers share this state. One network alone cannot distinguish failed nodes from an isolated operator.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace

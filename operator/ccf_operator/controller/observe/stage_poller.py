@@ -4,8 +4,6 @@ A reconcile uses the last reported progress. New progress does not wake the netw
 often anyway while such a container runs.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Mapping

@@ -3,8 +3,6 @@
 The poller wakes the network's loop only when a container's health changes.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Awaitable, Callable, Mapping
 

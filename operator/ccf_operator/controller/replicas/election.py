@@ -11,8 +11,6 @@ requests, but without an active replica no network is recovered. The rules there
 Clocks differ between Kubernetes nodes, so each replica measures the age of the Lease with its own clock.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 

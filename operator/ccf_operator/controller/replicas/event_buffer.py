@@ -1,7 +1,5 @@
 """Buffers watch events while another replica holds the Lease, so that a takeover needs no new list requests."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from typing import Any

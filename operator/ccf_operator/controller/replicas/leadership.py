@@ -1,7 +1,5 @@
 """Elects the operator replica that manages the networks, by reading and writing a Lease. `election` has the rules."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress

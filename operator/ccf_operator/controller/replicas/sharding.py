@@ -4,8 +4,6 @@ The assignment uses the network's namespace and name, and not its UID. Backups, 
 network only by name. A network that is recreated or restored also stays in the same shard.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from hashlib import sha256

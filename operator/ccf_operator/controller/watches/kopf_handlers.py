@@ -5,8 +5,6 @@ the network's finalizer itself. kopf would remove its own finalizer if it missed
 would then release the pods.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Set
 from typing import Any
 

@@ -6,8 +6,6 @@ failure, and immediately when the served kinds change. A restart loses nothing, 
 after a crash.
 """
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import threading

@@ -1,7 +1,5 @@
 """Tracks when the watches may have missed events."""
 
-from __future__ import annotations
-
 import math
 import time
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 A standby of release 0.3.0 writes none. Neither does a missing or read-only one, so other evidence must tell them apart.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from ccf_operator.contract.site_signals import Standbys, StandbyState

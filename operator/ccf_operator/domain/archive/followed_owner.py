@@ -3,8 +3,6 @@
 Their polled reports are only hints: a claim succeeds only if the archive permits it.
 """
 
-from __future__ import annotations
-
 from ccf_operator.api.site_status import Absence, Promotion, SiteStatus
 from ccf_operator.contract.archive import ArchiveReport, Ownership
 from ccf_operator.domain.archive.memory import current_memory

@@ -1,7 +1,5 @@
 """Finds the PVCs that a switchover left behind, once this site has a later copy of all their transactions (rule 16)."""
 
-from __future__ import annotations
-
 from ccf_operator.api.reasons import Reason
 from ccf_operator.api.site_status import ArchiveMemory
 from ccf_operator.domain.archive.claim import proof_of_ownership

@@ -3,8 +3,6 @@
 A superseded network still records its volumes in the status. A standby does not, so only their annotations remain.
 """
 
-from __future__ import annotations
-
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.archive.handed_over_volumes import is_in_handover
 from ccf_operator.domain.context import ReadOnlyContext

@@ -1,7 +1,5 @@
 """Keeps the list of the locations at which a standby could take an active site's archive over."""
 
-from __future__ import annotations
-
 from ccf_operator.api.site_status import ArchiveMemory, OpenLocation, SiteStatus
 from ccf_operator.contract.archive import ArchiveReport
 from ccf_operator.domain.archive.claim import proof_of_ownership

@@ -3,8 +3,6 @@
 A change records facts: the memory, the owner of the archive and the promotion. The role is then derived from them.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from ccf_operator.api.site_status import Absence, ArchiveMemory, ForeignArchive, Promotion, SiteRole, SiteStatus

@@ -5,8 +5,6 @@ the attempt stops them and hands the best ledger over through the archive. An ab
 archive accepts either that attempt's claim or the handover, whichever comes first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Decides the steps of a backup to a bucket or a PVC. A copier pod runs alongside a node and copies its ledger."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from ccf_operator.api.backup import BackupReason, CCFBackupStatus

@@ -4,8 +4,6 @@ The copier applies the retention policy to buckets and PVCs, and reports what it
 VolumeSnapshots. An adopted VolumeSnapshot has no known source, so it neither expires nor makes another one expire.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from ccf_operator.api.backup_schedule import CCFBackupScheduleSpec

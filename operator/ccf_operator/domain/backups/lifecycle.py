@@ -1,7 +1,5 @@
 """Drives a CCFBackup through its lifecycle: first the copy or its adoption, and then periodic verification."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import datetime
 

@@ -4,8 +4,6 @@ They depend only on the schedule's own object. They therefore exist before its f
 passes if every reconcile fails.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """Decides when a CCFBackupSchedule creates its next backup, and what its status reports."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Decides the steps of a backup to a VolumeSnapshot, which the CSI driver takes of a node's volume."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from ccf_operator.api.backup import BackupReason, SnapshotSource

@@ -1,7 +1,5 @@
 """This module restores missing owner references on a network's objects, all in the same reconcile."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from ccf_operator.api.status import NetworkStatus

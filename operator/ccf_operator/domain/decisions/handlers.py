@@ -3,8 +3,6 @@
 Each handler returns a ruling and the answer for the administrator, or raises RefusedDecision.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from ccf_operator.api.attempt_status import (

@@ -3,8 +3,6 @@
 Each action has its own handler, which returns a ruling. `steps/decisions.py` carries out the ruling.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 from ccf_operator.api.decision import Action, DecisionState, RefusedDecision

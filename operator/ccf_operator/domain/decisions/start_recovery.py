@@ -5,8 +5,6 @@ ordinary attempt begins when their termination proves the loss. Only this decisi
 may still have a quorum.
 """
 
-from __future__ import annotations
-
 from ccf_operator.api.attempt_status import Start
 from ccf_operator.api.decision import Action, RefusedDecision
 from ccf_operator.api.node_status import NodeRecord

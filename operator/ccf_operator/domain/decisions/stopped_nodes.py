@@ -4,8 +4,6 @@ The operator then discards its evidence that those nodes run (`nodes/signs_of_li
 state that can wait for such a node. The decision therefore also applies if there is no attempt to abort.
 """
 
-from __future__ import annotations
-
 from ccf_operator.api.decision import RefusedDecision
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.domain.context import ReadOnlyContext

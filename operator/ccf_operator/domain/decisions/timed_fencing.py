@@ -4,8 +4,6 @@ Fencing cannot be undone, whereas a hung node may return. The operator therefore
 to finish without the unresponsive nodes and without any approval.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from ccf_operator.api.attempt_status import ArchiveClaimState

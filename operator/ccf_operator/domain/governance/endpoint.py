@@ -8,8 +8,6 @@ backup forwards proposals, ballots and shares to the primary, unless it has redi
 follow a redirect, so the Service avoids such a backup.
 """
 
-from __future__ import annotations
-
 from ccf_operator.api.attempt_status import AttemptPhase
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.reasons import DOUBTING_REASONS

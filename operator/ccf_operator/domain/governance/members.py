@@ -1,7 +1,5 @@
 """Chooses the node to query about members and proposals, and builds `status.governance` from its response."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from ccf_operator.api.attempt_status import Attempt, AttemptPhase

@@ -5,8 +5,6 @@ the open proposals whether it already made a proposal. It learns from the nodes 
 applied.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta

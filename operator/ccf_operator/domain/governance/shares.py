@@ -4,8 +4,6 @@ CCF has no endpoint for this count. It returns the count only in the response to
 operator only displays the count and bases no decision on it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from ccf_operator.api.governance_status import SharesStatus

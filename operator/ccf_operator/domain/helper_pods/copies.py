@@ -4,8 +4,6 @@ A copy does nothing (`contract.original_pod`), but it takes the name of a pod th
 release 0.5.0 or earlier cannot know what it is, and works for the original network until it is stopped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from ccf_operator.domain.cluster.pod_release import claim_held_by

@@ -1,7 +1,5 @@
 """Recreates deleted PVCs for their original PersistentVolumes. `cluster.claims` verifies them before they are used."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from ccf_operator.api.volume_status import VolumeRecord

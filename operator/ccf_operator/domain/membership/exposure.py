@@ -4,8 +4,6 @@ An open service identifies the operator's unreached joiners by their published n
 any name. These rules therefore believe a name only if that joiner may have run.
 """
 
-from __future__ import annotations
-
 from ccf_operator.api.node_status import Command, NodeRecord
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext

@@ -1,7 +1,5 @@
 """This module manages the first node, which creates the service. It is replaced only until a service exists."""
 
-from __future__ import annotations
-
 from ccf_operator.api.node_status import Command, NeverRan, NodeRecord, PodState, TerminationEvidence
 from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.volume_status import VolumeRecord

@@ -3,8 +3,6 @@
 `judge_joiner` determines the state, `CONSEQUENCES` maps it to an action, and `steps/joiners.py` carries that out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Set
 from dataclasses import dataclass
 from datetime import datetime, timedelta

@@ -7,8 +7,6 @@ A node's ID is the digest of its key. The operator learns the ID of its own join
 and both can come after the join. Names and addresses prove nothing, because a joiner chooses them.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from ccf_operator.api.node_status import NodeRecord

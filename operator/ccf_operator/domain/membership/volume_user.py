@@ -5,8 +5,6 @@ once the service exists. If a change gets through because of an older CRD or a p
 pod.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 from ccf_operator.api.pod_settings import UserAssignment

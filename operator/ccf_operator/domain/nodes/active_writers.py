@@ -5,8 +5,6 @@ declaration that the writer's Kubernetes node is lost. The operator does not use
 and the quorum loss no longer counts as proven.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container
 
 from ccf_operator.api.node_status import Ended, NeverRan, NodeRecord, TerminationEvidence

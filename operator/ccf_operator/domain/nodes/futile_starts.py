@@ -1,7 +1,5 @@
 """Finds the pods that will never start, so that the operator replaces them without waiting for their deadline."""
 
-from __future__ import annotations
-
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.obstacle_status import ObstacleReason
 from ccf_operator.domain.context import ReadOnlyContext

@@ -4,8 +4,6 @@ An isolated operator reaches no node of any network. The nodes may still reach e
 operator does not recommend any action that would stop a node.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 
 from ccf_operator.domain.observation import OperatorView

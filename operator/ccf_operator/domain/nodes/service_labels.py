@@ -1,7 +1,5 @@
 """Decides when a pod may get the label of a Service that must never lead to two services or two primaries."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable
 
 from ccf_operator.domain.observation import PodView

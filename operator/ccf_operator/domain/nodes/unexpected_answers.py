@@ -4,8 +4,6 @@ An unusable answer is an error, an unreadable response or an unknown value. The 
 `obstacles.answer_tracking` keeps the unexpected ones in the status.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from http import HTTPStatus
 

@@ -1,7 +1,5 @@
 """Reports that writes to the API server are slow."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import timedelta
 

@@ -4,8 +4,6 @@ They are kept in `status.unexpectedAnswers`, so their age survives a restart of 
 obstacles. They are only informational, and no decision about nodes reads them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Finds the volumes whose lack of disk space is an obstacle."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """Reports a service that refuses requests because it commits more slowly than its clients write."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from ccf_operator.api.obstacle_status import Obstacle, ObstacleReason, ObstacleSource

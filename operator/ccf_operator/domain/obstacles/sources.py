@@ -1,7 +1,5 @@
 """Finds the obstacles in an observation. Each function reads one source, such as the scheduler or the kubelet."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Finds the first node or the joiner that failed because its pod's user cannot write to its volume."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from ccf_operator.api.node_status import NodeRecord

@@ -4,8 +4,6 @@ A fact is computed when a rule first needs it. The message for the chosen reason
 disagree with the rule.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from functools import cached_property
 

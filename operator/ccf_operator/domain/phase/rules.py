@@ -4,8 +4,6 @@ Read `RULES` from top to bottom: the first rule that applies wins. Rules that sh
 rule of a group applies, the next group is tried.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

@@ -3,8 +3,6 @@
 This is part of the message. An empty `status.nextStep` must keep meaning that the service needs nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """Advises on the candidates that a recovery has long waited for, and on when to continue without their volumes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import datetime
 

@@ -5,8 +5,6 @@ progress" and Stalled as "failed". `kubectl wait` reads Ready. The chart's healt
 most one of Reconciling and Stalled is True.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import datetime
 

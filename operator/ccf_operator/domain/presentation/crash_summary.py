@@ -1,7 +1,5 @@
 """Explains why earlier recovery attempts lost their nodes, for as long as the next one can fail in the same way."""
 
-from __future__ import annotations
-
 import json
 import math
 

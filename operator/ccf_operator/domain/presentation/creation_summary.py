@@ -1,7 +1,5 @@
 """Builds the messages for a new network, until its members open the service."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from ccf_operator.api.node_status import NeverRan, NodeRecord

@@ -1,7 +1,5 @@
 """Reports the nodes whose pods have a deadline that the operator did not set, and those that a deadline has stopped."""
 
-from __future__ import annotations
-
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.disruptions import DEADLINE_EXCEEDED
 from ccf_operator.domain.presentation.message import Message, Step, clock_time, listed, optional

@@ -1,7 +1,5 @@
 """Lists the storage checks for nodes that answer the operator but not their peers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from ccf_operator.api.node_status import NodeRecord

@@ -1,7 +1,5 @@
 """Reports whether the PodDisruptionBudgets protect the serving nodes."""
 
-from __future__ import annotations
-
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.sidecars import describe_idle_containers
 from ccf_operator.domain.presentation.message import ConditionState, listed

@@ -1,7 +1,5 @@
 """Advises on nodes that take no part in a service that has a quorum: the likely cause, and their replacement."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from ccf_operator.api.node_status import AbsenceCause, NodeRecord

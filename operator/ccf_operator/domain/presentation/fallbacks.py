@@ -1,7 +1,5 @@
 """Explains why a starting node replays, compares or copies the whole of a long ledger. No decision depends on it."""
 
-from __future__ import annotations
-
 from ccf_operator.api.node_status import Command, Fallback, NodeRecord
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext

@@ -1,7 +1,5 @@
 """Builds the messages for a new service that waits for synchronous writes."""
 
-from __future__ import annotations
-
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation import offers

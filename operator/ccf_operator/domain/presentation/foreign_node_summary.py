@@ -1,7 +1,5 @@
 """Builds the messages for a new or recovered service that is discarded because a foreign node has joined it."""
 
-from __future__ import annotations
-
 from ccf_operator.api.decision import Action
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import NetworkStatus

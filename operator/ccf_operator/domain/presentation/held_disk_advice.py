@@ -1,7 +1,5 @@
 """Explains the wait for disks that Kubernetes still has attached to deleted Nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from ccf_operator.api.required_action import ActionKind

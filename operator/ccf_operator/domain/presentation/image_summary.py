@@ -1,7 +1,5 @@
 """Builds the messages about CCF versions: which version runs, and why the operator refuses an image."""
 
-from __future__ import annotations
-
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import CCFStatus, NetworkStatus
 from ccf_operator.ccf.versions.releases import NEWEST

@@ -1,7 +1,5 @@
 """Builds the note about the PVCs that a standby or a superseded network must keep."""
 
-from __future__ import annotations
-
 from ccf_operator.domain.archive.kept_volumes import kept_volumes
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation.loss_summary import LOSS_RUNBOOK

@@ -1,7 +1,5 @@
 """Explains what refused pod labels mean for the Services and for the replacement of nodes."""
 
-from __future__ import annotations
-
 from ccf_operator.api.obstacle_status import Obstacle
 from ccf_operator.api.required_action import Actor
 from ccf_operator.domain.context import ReadOnlyContext

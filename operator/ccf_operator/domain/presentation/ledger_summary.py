@@ -1,7 +1,5 @@
 """Builds the LedgersIntact condition, with the advice for a damaged ledger."""
 
-from __future__ import annotations
-
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.ledger_sources import present_check, uncompared_volumes

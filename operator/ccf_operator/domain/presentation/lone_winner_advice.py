@@ -1,7 +1,5 @@
 """Explains a recovery that waits for a second node, whose pod lacks a host, a disk or an image."""
 
-from __future__ import annotations
-
 from ccf_operator.api.node_status import PodState
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation import offers

@@ -3,8 +3,6 @@
 The step says when the wait ends, if a timer ends it, and what an administrator can do before that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from ccf_operator.api.attempt_status import AttemptResult

@@ -4,8 +4,6 @@ Names and labels follow the Prometheus conventions. A metric for a state has one
 the sample for the current state is 1. An alert can therefore wait until a state has lasted for some time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum

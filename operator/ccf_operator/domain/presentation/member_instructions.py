@@ -3,8 +3,6 @@
 The instructions give the `kubectl ccf` commands. They also name the CCF actions, for members who use other tools.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from ccf_operator.api.governance_status import GovernanceStatus, ProposalStatus, SharesStatus

@@ -4,8 +4,6 @@ None of the commands here changes anything. Commands that terminate a node are i
 warnings that go with them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from ccf_operator.api.node_status import NodeRecord

@@ -1,7 +1,5 @@
 """Explains why the members are asked for something that the operator member would normally propose."""
 
-from __future__ import annotations
-
 from ccf_operator.api.reasons import MemberReason
 from ccf_operator.api.required_action import ActionKind, Actor
 from ccf_operator.domain.context import ReadOnlyContext

@@ -1,7 +1,5 @@
 """Chooses the message for a phase and reason, and adds the notes that can accompany any reason."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from http import HTTPStatus
 from typing import assert_never

@@ -3,8 +3,6 @@
 The first node records a minimum TCB only for its own CPU model, so this can affect any joiner, not only in a rollout.
 """
 
-from __future__ import annotations
-
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import AttestedCode, RefusedAttestation
 from ccf_operator.ccf.attestation_log import Attested, attested_in

@@ -1,7 +1,5 @@
 """Builds the messages for a disaster recovery from the choice of the winner until the service is open."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """Builds the messages for a disaster recovery until the winner is chosen. `recovered_summary` builds the later ones."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult

@@ -1,7 +1,5 @@
 """Builds the messages for an outdated status, volumes that the status does not list, and unrestored backups."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Describes the progress of a rollout, and advises on a rollout that waits or has failed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from ccf_operator.api.attempt_status import SpecTrial

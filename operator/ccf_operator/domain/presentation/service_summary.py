@@ -1,7 +1,5 @@
 """Builds the messages for a service that has been opened, while no recovery is in progress."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from ccf_operator.api.decision import Action

@@ -3,8 +3,6 @@
 If the nodes are reported as running, checking the network always comes before any command that terminates one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from ccf_operator.api.decision import Action

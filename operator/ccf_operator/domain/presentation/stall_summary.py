@@ -1,7 +1,5 @@
 """Describes a service that has a quorum but fails its clients, and gives the steps that help."""
 
-from __future__ import annotations
-
 import json
 
 from ccf_operator.api.reasons import Reason

@@ -1,7 +1,5 @@
 """Builds the messages of a standby. They contain no moving TxID, so that the status of a standby rarely changes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from ccf_operator.api.decision import Action

@@ -1,7 +1,5 @@
 """Advises on a service that shows no quorum while some of its nodes seem to hang."""
 
-from __future__ import annotations
-
 from ccf_operator.api.decision import Action
 from ccf_operator.api.node_status import AbsenceCause
 from ccf_operator.domain.context import ReadOnlyContext

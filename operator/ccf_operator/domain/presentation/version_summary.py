@@ -1,7 +1,5 @@
 """Builds the VersionOutdated condition."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 
 from ccf_operator.ccf.versions.advisories import OLDEST_RECOMMENDED, advisory_for, end_of_support

@@ -3,8 +3,6 @@
 The operator's own failure to reach a node is no evidence. It only helps to tell the causes apart.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from ccf_operator.api.node_status import AbsenceCause, NodeAbsence, NodeRecord, UnresponsiveCause

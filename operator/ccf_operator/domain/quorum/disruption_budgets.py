@@ -5,8 +5,6 @@ A pod stays in the PodDisruptionBudget of the trusted nodes until it is deleted.
 pod.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from ccf_operator.api.node_status import NodeRecord

@@ -4,8 +4,6 @@ Both refuse requests with the same answer, so only the commits tell them apart. 
 operator reads and reports. No decision about traffic, backups or nodes may depend on it.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from ccf_operator.domain.context import ReadOnlyContext

@@ -1,7 +1,5 @@
 """Decides which pod the Service `<network>-primary` selects."""
 
-from __future__ import annotations
-
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.ccf.states import LeadershipState
 from ccf_operator.domain.context import ReadOnlyContext

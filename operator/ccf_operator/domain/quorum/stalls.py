@@ -3,8 +3,6 @@
 A stall changes only what the status reports. No decision about traffic, backups or nodes may depend on it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 

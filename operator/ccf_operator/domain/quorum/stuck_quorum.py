@@ -7,8 +7,6 @@ A node whose sync is stuck counts as unresponsive even if it answers, because it
 Its answers can then only prevent fencing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Set
 from datetime import datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Computes `status.quorum`: the verdict on the service's quorum, and the evidence from each node."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from datetime import datetime
 

@@ -1,7 +1,5 @@
 """Decides which joiners of a recovering network delay the members' vote. A majority is enough for the opening."""
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import Attempt, Deferral

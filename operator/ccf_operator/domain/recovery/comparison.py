@@ -6,8 +6,6 @@ candidate gets a new node whose `stage` compares all files. As a result, a compa
 no recovery depends on a second pod. No comparer runs if the comparison can follow the opening (see `deferral`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta

@@ -3,8 +3,6 @@
 Only decryption loads the private state. The next attempt therefore looks healthy until it fails in the same way.
 """
 
-from __future__ import annotations
-
 from ccf_operator.api.attempt_status import AttemptCrash, AttemptResult, AttemptSummary
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus

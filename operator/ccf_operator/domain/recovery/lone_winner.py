@@ -4,8 +4,6 @@ One disk would then hold every new commit. From CCF 7.0.15, a single node can al
 written that commit.
 """
 
-from __future__ import annotations
-
 from ccf_operator.api.node_status import Ended, NeverRan, NodeRecord, PodState, TerminationEvidence
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import backoff_end

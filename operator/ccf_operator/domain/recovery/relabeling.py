@@ -4,8 +4,6 @@ Stopping a node is all that happens here. The attempt then continues as after a 
 14. Nodes that the attempt can do without are left to the rollout, which replaces them after the opening.
 """
 
-from __future__ import annotations
-
 from ccf_operator.api.attempt_status import Candidate
 from ccf_operator.api.node_status import NodeRecord, StopReason
 from ccf_operator.domain.context import ReadOnlyContext

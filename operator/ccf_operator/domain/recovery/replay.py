@@ -8,8 +8,6 @@ The operator therefore treats each refusal as a sign that the node is alive, and
 grows with the length of the ledger.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import Candidate, CandidateResult

@@ -6,8 +6,6 @@ rollout were resumed. If that fails too, they return to the previous revision fo
 change restarts their deadlines.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 
 from ccf_operator.api.attempt_status import Candidate, CandidateResult, SpecTrial

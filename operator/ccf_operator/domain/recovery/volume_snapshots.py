@@ -4,8 +4,6 @@ A missing VolumeSnapshot can only delay a candidate. It never excludes the volum
 ledger.
 """
 
-from __future__ import annotations
-
 from ccf_operator.api.attempt_status import Attempt, Candidate, VolumeSnapshotRecord, VolumeSnapshotState
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.spec import SnapshotBefore, SnapshotPolicy

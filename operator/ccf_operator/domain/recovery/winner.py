@@ -3,8 +3,6 @@
 `ranking.py` finds the best ledger. `approval.py` decides whether an administrator must approve the choice.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from ccf_operator.api.attempt_status import (

@@ -1,7 +1,5 @@
 """Rules for a restore drill, which runs one candidate on a copy of a backup and never opens its service."""
 
-from __future__ import annotations
-
 from ccf_operator.api.attempt_status import CandidateResult
 from ccf_operator.api.spec import CCFNetworkSpec, Governance, RecoveryMode
 from ccf_operator.api.status import NetworkStatus, Phase

@@ -4,8 +4,6 @@ The remaining steps are those for any orphaned volume: an administrator accepts 
 recovers the service.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Set
 from dataclasses import dataclass
 

@@ -3,8 +3,6 @@
 A location can have no such objects, or another address. The operator therefore checks the downloaded ledger too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@ The source of `spec.restore.ifEmpty: Create` is searched before any PVC exists, 
 Each result is recorded in the status before its pod is deleted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import timedelta
 

@@ -12,8 +12,6 @@ The annotation leads to the replacement of healthy nodes, so it follows `spec.ro
 upgrade would let the autoscaler move the nodes of existing networks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from ccf_operator.api.service_status import Verdict

@@ -1,7 +1,5 @@
 """Describes why a rollout replaces its nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import assert_never
 

@@ -4,8 +4,6 @@ Such a node counts as missing. Its replacement therefore gets a spec that is kno
 healthy network or for anything else that holds a rollout back.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from ccf_operator.api.node_status import AbsenceCause, NodeRecord, Placement

@@ -3,8 +3,6 @@
 The status keeps the count, because the record of a failed node can disappear between two scrapes of the metrics.
 """
 
-from __future__ import annotations
-
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.service_status import Configuration
 from ccf_operator.domain.context import ReadOnlyContext

@@ -13,8 +13,6 @@ A confidential network treats its security policy like its image. It falls back 
 a policy allows only the image and the settings that it was generated for.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from ccf_operator.api.event_reasons import EventReason

@@ -3,8 +3,6 @@
 `status.fallback` remembers a failure after the records of the failed nodes are gone.
 """
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from ccf_operator.api.attempt_status import Attempt, CandidateResult

@@ -5,8 +5,6 @@ recorded as a failure. The kubelet retries the container, the operator retries t
 soon as they succeed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence, Set
 from dataclasses import dataclass
 from datetime import timedelta

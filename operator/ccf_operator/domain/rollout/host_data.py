@@ -4,8 +4,6 @@ A refused joiner normally logs the value. Otherwise a probe pod computes it from
 SHA-256 hash of the application (CCF facts §3).
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import asdict
 from pathlib import PurePosixPath

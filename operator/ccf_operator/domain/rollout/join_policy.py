@@ -4,8 +4,6 @@ Without this check, every refused joiner would cost a confidential VM and a copy
 work: CCF enforces the join policy, so the operator starts a joiner whenever it does not know the answer.
 """
 
-from __future__ import annotations
-
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.observation import Observation

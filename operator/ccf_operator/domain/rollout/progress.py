@@ -4,8 +4,6 @@ The operator stores no step: it derives the next one from which nodes are truste
 The status keeps only what the nodes cannot report, which is the previous revision and any failure of the new nodes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence, Set
 from dataclasses import dataclass, field, replace
 

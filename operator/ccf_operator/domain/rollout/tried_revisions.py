@@ -1,7 +1,5 @@
 """Finds the images and the sidecars that nodes of the network have already run."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from ccf_operator.api.attempt_status import CandidateResult

@@ -4,8 +4,6 @@ Such edits are dangerous. A false record that a node terminated, or must stop, a
 mark that no node has reached prevents a recovery from choosing any ledger.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from datetime import datetime, timedelta
 

@@ -5,8 +5,6 @@ PVC or pod suggests a later service. In all other cases, an administrator decide
 `domain.adoption.orphaned_volumes`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Steps that use the archive on the site that runs the service: claim it, fetch it, hand it over, or give way."""
 
-from __future__ import annotations
-
 from ccf_operator.api.attempt_status import ArchiveClaimState, AttemptPhase, Candidate, Opening
 from ccf_operator.api.decision import DecisionState
 from ccf_operator.api.event_reasons import EventReason

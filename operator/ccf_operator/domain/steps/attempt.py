@@ -4,8 +4,6 @@ The rules are in `recovery/`. Every decision is recorded in the attempt before i
 restarts at any point continues where the last one stopped.
 """
 
-from __future__ import annotations
-
 from typing import assert_never
 
 from ccf_operator.api.attempt_status import AttemptPhase, CandidateResult, Opening, Winner

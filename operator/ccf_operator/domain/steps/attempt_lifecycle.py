@@ -4,8 +4,6 @@ The next attempt uses nothing that a failed attempt created, with one exception.
 recovered network unobserved (`status.priorNetworks`), the next attempt recovers that network.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from ccf_operator.api.attempt_status import (

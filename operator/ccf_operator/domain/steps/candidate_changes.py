@@ -3,8 +3,6 @@
 Each function sets the fields that belong together. The steps that call them add the events and stop the nodes.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage, Deferral

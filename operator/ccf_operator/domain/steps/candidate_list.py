@@ -1,7 +1,5 @@
 """Steps that add candidates to an attempt and drop them. `recovery/older_volumes.py` has the rules."""
 
-from __future__ import annotations
-
 from ccf_operator.api.node_status import StopReason
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.draft import Draft

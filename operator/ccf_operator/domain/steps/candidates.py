@@ -3,8 +3,6 @@
 `recovery/results.py` judges the results. `recovery/candidates.py` decides when a candidate is skipped or retried.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from ccf_operator.api.attempt_status import Candidate, CandidateResult, CandidateStage

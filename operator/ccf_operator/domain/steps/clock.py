@@ -3,8 +3,6 @@
 The correction is stored. Evidence from the future therefore stays void when the clock reaches its time.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from ccf_operator.api.attempt_status import ArchiveClaimState, Candidate

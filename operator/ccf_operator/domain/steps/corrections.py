@@ -3,8 +3,6 @@
 Each correction runs as soon as its evidence is available, and before any step that relies on the corrected field.
 """
 
-from __future__ import annotations
-
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import NodeRecord, Staging
 from ccf_operator.domain.draft import Draft

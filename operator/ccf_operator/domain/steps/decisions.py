@@ -5,8 +5,6 @@ acts, it records the decision and all its changes in the status of the CCFNetwor
 therefore neither applied twice nor forgotten. If the operator withdraws a decision later, it writes a new answer.
 """
 
-from __future__ import annotations
-
 from typing import assert_never
 
 from ccf_operator.api.attempt_status import ArchiveClaimState

@@ -1,7 +1,5 @@
 """Steps that adopt the copy of a restore drill, record the result, and then stop all pods."""
 
-from __future__ import annotations
-
 from ccf_operator.api.restore_status import DrillResult, RestoreDrillStatus
 from ccf_operator.domain.adoption.orphaned_volumes import adoption_of, has_started_network
 from ccf_operator.domain.draft import Draft

@@ -3,8 +3,6 @@
 `recovery/fencing.py` has the rules: which nodes may be stopped, when a volume is fenced, and when to stop waiting.
 """
 
-from __future__ import annotations
-
 from ccf_operator.api.attempt_status import Candidate, VolumeSnapshotState
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import Command, StopReason

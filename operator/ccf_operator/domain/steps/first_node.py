@@ -1,7 +1,5 @@
 """Steps that plan the first node, which creates the service, and replace it if it fails before it does so."""
 
-from __future__ import annotations
-
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import Command, StopReason
 from ccf_operator.api.volume_status import VolumeRecord

@@ -1,7 +1,5 @@
 """Steps that add, track and stop joiners, both for an open service and for one that is being recovered."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Set
 
 from ccf_operator.api.event_reasons import EventReason

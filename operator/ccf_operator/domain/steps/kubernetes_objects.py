@@ -1,7 +1,5 @@
 """Steps that request the pods, PVCs and shared Kubernetes objects that the status calls for, or shut them down."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from ccf_operator.api.node_status import StopReason

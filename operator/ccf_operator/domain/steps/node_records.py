@@ -3,8 +3,6 @@
 The recorded terminations are the evidence for quorum loss and fencing. `nodes/termination.py` decides what proves one.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from ccf_operator.api.event_reasons import EventReason

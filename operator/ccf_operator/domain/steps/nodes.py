@@ -1,7 +1,5 @@
 """Steps that select who manages the nodes, and that request the governance which follows from that plan."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from ccf_operator.api.attempt_status import Start

@@ -1,7 +1,5 @@
 """Steps that rebalance the nodes of an open service and report which failures its placement survives."""
 
-from __future__ import annotations
-
 from ccf_operator.api.placement_status import FailureDomain
 from ccf_operator.domain.draft import Draft
 from ccf_operator.domain.placement.outlook import placement_outlook, updated_best_zones

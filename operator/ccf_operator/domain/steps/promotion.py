@@ -3,8 +3,6 @@
 A promotion claims the archive, and adopts the volumes that `archive.takeover` chooses. An ordinary recovery follows.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from ccf_operator.api.attempt_status import Start

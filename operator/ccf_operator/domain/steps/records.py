@@ -1,7 +1,5 @@
 """Steps that record the observed nodes, PVCs, images and obstacles, before any decision relies on them."""
 
-from __future__ import annotations
-
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.domain.archive.standby import archived_versions
 from ccf_operator.domain.cluster.claims import bound_volume, claims_put_back, retained_since, why_not_accepted

@@ -1,7 +1,5 @@
 """Steps for the nodes whose labels cannot change, because admission would rewrite their pods."""
 
-from __future__ import annotations
-
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import NodeRecord, StopReason
 from ccf_operator.domain.draft import Draft

@@ -1,7 +1,5 @@
 """Steps for a service that is not being recovered: they scale it and replace its nodes in a rollout."""
 
-from __future__ import annotations
-
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import NodeRecord, StopReason
 from ccf_operator.api.rollout_status import RolloutPhase

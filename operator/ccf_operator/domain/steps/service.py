@@ -1,7 +1,5 @@
 """Steps that record what the nodes report about the service: its identity, its quorum and its ledgers."""
 
-from __future__ import annotations
-
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.domain.decisions.timed_fencing import with_stuck_quorum
 from ccf_operator.domain.draft import Draft

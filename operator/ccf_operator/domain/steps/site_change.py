@@ -1,7 +1,5 @@
 """The step through which all others change the role of a site."""
 
-from __future__ import annotations
-
 from ccf_operator.domain.archive.site_changes import SiteChange
 from ccf_operator.domain.archive.site_state import next_site
 from ccf_operator.domain.draft import Draft

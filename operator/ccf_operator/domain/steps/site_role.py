@@ -1,7 +1,5 @@
 """Steps that find out whether a site is active or superseded, from its volumes and from what its pods read."""
 
-from __future__ import annotations
-
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.site_status import ArchiveMemory
 from ccf_operator.domain.archive.archiver import attempt_above_archive_claims

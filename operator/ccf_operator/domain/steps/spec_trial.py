@@ -1,7 +1,5 @@
 """Steps that let a recovery try the spec of a stopped rollout. `recovery/spec_trial.py` decides when."""
 
-from __future__ import annotations
-
 from ccf_operator.api.attempt_status import SpecTrial
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.rollout_status import FallbackReason, RolloutPhase

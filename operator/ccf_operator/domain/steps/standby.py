@@ -1,7 +1,5 @@
 """Steps that make a network a standby, and keep it following the archive."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

@@ -3,8 +3,6 @@
 A replaced status keeps the administrators' decisions, the history of attempts, and the numbers that were already used.
 """
 
-from __future__ import annotations
-
 from ccf_operator.api.decision import DecisionState
 from ccf_operator.api.durability import Durability
 from ccf_operator.api.service_status import Configuration, QuorumStatus, ServiceStatus

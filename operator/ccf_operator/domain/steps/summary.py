@@ -1,7 +1,5 @@
 """The last steps of a reconcile. They write the phase, the message, the next step and the conditions."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from ccf_operator.api.event_reasons import EventReason

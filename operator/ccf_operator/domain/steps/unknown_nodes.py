@@ -1,7 +1,5 @@
 """Steps that keep a new or recovered service from opening while it trusts a node that the operator did not start."""
 
-from __future__ import annotations
-
 from collections.abc import Set
 
 from ccf_operator.api.attempt_status import Paused

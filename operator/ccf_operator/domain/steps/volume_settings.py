@@ -1,7 +1,5 @@
 """Steps that record from which storage settings each PVC comes, and end the waits that a larger volume resolves."""
 
-from __future__ import annotations
-
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.cluster.expansion import grown_volumes
 from ccf_operator.domain.draft import Draft

@@ -4,8 +4,6 @@ Kubernetes writes the default into a PVC once, so a PVC of a broken class stays 
 another class the default. The operator may not read StorageClasses, so it finds the default with a dry run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from ccf_operator.api.node_status import Command

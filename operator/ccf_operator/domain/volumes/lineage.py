@@ -1,7 +1,5 @@
 """Records which generations of each volume hold the ledger of the open service (rule 17)."""
 
-from __future__ import annotations
-
 from collections.abc import Set
 
 from ccf_operator.api.node_status import Command

@@ -1,7 +1,5 @@
 """Proves that the nodes have every committed transaction of a volume, so that it may be deleted (rule 16)."""
 
-from __future__ import annotations
-
 from itertools import takewhile
 
 from ccf_operator.api.attempt_status import AttemptResult, AttemptSummary, CandidateResult

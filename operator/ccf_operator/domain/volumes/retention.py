@@ -1,7 +1,5 @@
 """Decides which earlier generations a scrub may remove from a volume (rule 21)."""
 
-from __future__ import annotations
-
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.spec import Retention, Storage
 from ccf_operator.api.status import NetworkStatus

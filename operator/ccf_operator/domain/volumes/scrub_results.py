@@ -1,7 +1,5 @@
 """Turns the report of a scrubber into the check of its volume."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from datetime import datetime, timedelta
 

@@ -8,8 +8,6 @@ Scrubbing finds corruption before the ledger is needed. It also shortens recover
 ledger that is already verified (`ccf.ledger.checkpoints`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator
 from datetime import timedelta
 

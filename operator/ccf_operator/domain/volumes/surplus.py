@@ -3,8 +3,6 @@
 A volume is redundant if the nodes have all of its committed transactions. It is surplus if no joiner needs it either.
 """
 
-from __future__ import annotations
-
 from collections.abc import Set
 
 from ccf_operator.api.status import Phase

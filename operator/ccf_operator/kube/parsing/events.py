@@ -1,7 +1,5 @@
 """Parses Events, and recognizes the messages of kubelets and storage drivers that change a decision."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Builds schedules and their backups for tests."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 from ccf_operator.api.backup import CCFBackupSpec, CCFBackupStatus

@@ -1,7 +1,5 @@
 """Backups, schedules and decisions as the operator writes them, with the kstatus that each must have."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 from ccf_operator.api.backup import AdoptionStatus, BackupReason

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import cbor2
 import pytest
 from hypothesis import given, settings

@@ -1,7 +1,5 @@
 """Builds a COSE receipt for transaction 2.174."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from hashlib import sha256
 from typing import Any

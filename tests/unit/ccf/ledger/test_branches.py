@@ -1,7 +1,5 @@
 """Surveys generations with overlapping files: the same branch split differently, or an abandoned branch."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """A ledger entry can have any size, and a damaged size never makes the reader allocate it."""
 
-from __future__ import annotations
-
 import io
 import struct
 

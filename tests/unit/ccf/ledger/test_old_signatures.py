@@ -1,7 +1,5 @@
 """Signatures that carry no certificate are verified with the certificate that the ledger records for their node."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """An interrupted write to an uncommitted file is never damage, and damage before a signature is never sound."""
 
-from __future__ import annotations
-
 import io
 import struct
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Verifies COSE receipts in the format of CCF 7.0.0-dev12 and later, and cross-checks with CCF's own library."""
 
-from __future__ import annotations
-
 import ccf.receipt
 import pytest
 from cryptography.hazmat.primitives.asymmetric import ec

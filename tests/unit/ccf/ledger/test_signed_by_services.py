@@ -1,7 +1,5 @@
 """Surveys ledgers that are signed by nodes (before CCF 6.0), by nodes and the service, or only by the service."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Tests the capability table, and the interface features that depend on it."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.ccf.versions.capabilities import CAPABILITIES, Capability, supports

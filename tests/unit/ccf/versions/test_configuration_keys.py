@@ -1,7 +1,5 @@
 """Configuration keys that a CCF version does not support are detected and omitted."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.ccf.versions.configuration_keys import CHANGES, COMMON, keys_of, known_part, releases_of

@@ -1,7 +1,5 @@
 """Versions of CCF are compared in one place."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Tests the support level of each CCF version, and the ranges of releases that have a feature."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.ccf.versions.releases import ALL, LINES, Support, since, support

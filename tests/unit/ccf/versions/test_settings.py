@@ -1,7 +1,5 @@
 """Tests the detection of spec fields that a CCF version does not support."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests which upgrades are allowed, and which step is suggested after a refusal."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import pytest

@@ -1,7 +1,5 @@
 """Parses and orders CCF versions as they appear in node responses, tags and images."""
 
-from __future__ import annotations
-
 import re
 from itertools import pairwise
 

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.ccf.versions.version import version_in, version_or_none

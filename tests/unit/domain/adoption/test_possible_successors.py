@@ -1,7 +1,5 @@
 """Which services the PVC annotations remember as possibly opened, and what an adoption concludes from them."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

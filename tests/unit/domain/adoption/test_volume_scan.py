@@ -1,7 +1,5 @@
 """Scans of orphaned volumes. Every scan finishes, or fails with a reason."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

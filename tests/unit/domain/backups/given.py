@@ -1,7 +1,5 @@
 """Builds a network, a backup of it and the backup's pods."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ccf_operator.api.backup import BackupCondition, CCFBackupSpec, CCFBackupStatus

@@ -1,7 +1,5 @@
 """Tests CCFBackups that find a stored copy, or none, that they did not create."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 from typing import Any

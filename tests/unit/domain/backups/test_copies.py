@@ -1,7 +1,5 @@
 """When a ledger is copied, from which node, and how the result is recorded."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

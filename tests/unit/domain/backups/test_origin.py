@@ -1,7 +1,5 @@
 """Tests how the operator distinguishes a recreated CCFBackup from a new one."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime, timedelta
 

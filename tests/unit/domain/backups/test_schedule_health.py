@@ -1,7 +1,5 @@
 """The failures that a schedule reports, and when it is overdue."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """When a schedule creates a backup, which backup is the newest, and which CCFBackups are deleted."""
 
-from __future__ import annotations
-
 from itertools import permutations
 
 import pytest

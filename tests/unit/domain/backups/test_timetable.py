@@ -1,7 +1,5 @@
 """The times at which a schedule is due."""
 
-from __future__ import annotations
-
 import re
 import zoneinfo
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Tests the verification results of a schedule's earlier backups that the operator passes to a copier."""
 
-from __future__ import annotations
-
 from ccf_operator.api.backup import CCFBackupStatus, ScheduleRef
 from ccf_operator.domain.backups.conditions import set_complete, set_verified
 from ccf_operator.domain.backups.records import BackupRecord, verification_results

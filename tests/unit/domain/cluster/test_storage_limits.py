@@ -1,7 +1,5 @@
 """The existing PVCs restrict changes to `spec.storage`, and PVCs that request too much are reported."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.domain.cluster.storage_limits import storage_status

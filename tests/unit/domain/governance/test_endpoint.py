@@ -1,7 +1,5 @@
 """Tests which pods get the label that the Service for members selects."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

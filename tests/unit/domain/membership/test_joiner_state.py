@@ -1,7 +1,5 @@
 """The states of a joiner, and the operator's action in each."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Node states that are derived from the primary's view of the service."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A joiner needs an exemption from its proxy only for the names of the nodes that it contacts."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.domain.membership.proxied_joiners import exemption_of_joiner

@@ -1,7 +1,5 @@
 """Pods run as the user that can read the volumes, even if the spec has changed."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.domain.decide import decide

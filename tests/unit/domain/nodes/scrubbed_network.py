@@ -1,7 +1,5 @@
 """Builds a network of two nodes for the tests of volume scrubbing."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ccf_operator.api.service_status import HighWaterMark

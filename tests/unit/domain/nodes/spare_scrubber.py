@@ -1,7 +1,5 @@
 """The pod that scrubs the spare volume `v-s`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ccf_operator.domain.effects import DeletePod

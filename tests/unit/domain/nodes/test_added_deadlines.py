@@ -1,7 +1,5 @@
 """An admission policy can give a node's pod an `activeDeadlineSeconds`, after which the kubelet stops the node."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

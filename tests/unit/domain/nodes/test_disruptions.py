@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from ccf_operator.domain.steps.node_records import update_state
 from support.domain.given import context, ended_container, pod, record, status
 

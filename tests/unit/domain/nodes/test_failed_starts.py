@@ -1,7 +1,5 @@
 """Pods that fail before their own containers start, usually because of an injected init container."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """Which port joiners use when some nodes have no join interface."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """What the operator concludes from the last output of a node."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.node_status import Machine, StopReason

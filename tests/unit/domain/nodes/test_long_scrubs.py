@@ -1,7 +1,5 @@
 """A long or interrupted scrub leaves the volumes with recent snapshots that a recovery can use."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.status import NetworkStatus

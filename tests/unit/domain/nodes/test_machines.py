@@ -1,7 +1,5 @@
 """What the operator concludes about Kubernetes nodes that it has or has not read."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.domain.nodes.machines import accepts_pods

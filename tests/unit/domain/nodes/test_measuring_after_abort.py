@@ -1,7 +1,5 @@
 """The volume of a node that aborts is measured once, even though the network is degraded."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.domain.nodes.operator_isolation import describe_isolation, is_isolated, reaches_nobody

@@ -1,7 +1,5 @@
 """The service has the recorded nodes a, b and c, and one trusted node without a record."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

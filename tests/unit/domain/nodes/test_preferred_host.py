@@ -1,7 +1,5 @@
 """A pod of a recovery prefers the last host of its volume, unless that host is lost or cordoned."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

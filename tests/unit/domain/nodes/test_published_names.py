@@ -1,7 +1,5 @@
 """Nodes publish their names in cluster DNS or under a suffix, and a joiner waits for its own record."""
 
-from __future__ import annotations
-
 import pytest
 from pydantic import ValidationError
 

@@ -1,7 +1,5 @@
 """Scrubbing of volumes on which no node runs."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

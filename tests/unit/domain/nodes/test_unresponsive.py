@@ -1,7 +1,5 @@
 """When and how the operator reports nodes that run but do not respond."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

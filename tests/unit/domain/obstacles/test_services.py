@@ -1,7 +1,5 @@
 """Tests how the status and the check command report Services that are missing or unusable."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.obstacle_status import ObstacleSource

@@ -3,8 +3,6 @@
 The first letter of a Kubernetes node's name is its zone. A name that starts with `_` has no zone label.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from ccf_operator.api.service_status import QuorumStatus, Verdict

@@ -1,7 +1,5 @@
 """Tests which failures a placement survives, and how the condition and the metrics report that."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.confidential import FIXED_ZONE

@@ -1,7 +1,5 @@
 """Tests when the operator begins, keeps and abandons a move."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

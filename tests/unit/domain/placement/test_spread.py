@@ -1,7 +1,5 @@
 """The arithmetic of failure domains."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.domain.placement.spread import best_spread, critical_domains, crowding, nodes_per_domain

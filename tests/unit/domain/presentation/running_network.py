@@ -1,7 +1,5 @@
 """A running network, and the conditions that the operator reports for a status."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from ccf_operator.api.service_status import QuorumStatus, Verdict

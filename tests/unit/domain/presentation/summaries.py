@@ -1,7 +1,5 @@
 """Runs the phase rules and builds the message, as a reconcile does."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from ccf_operator.api.reasons import Reason

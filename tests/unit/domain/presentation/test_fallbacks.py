@@ -1,7 +1,5 @@
 """The status explains why a node needs the whole of a long ledger."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from ccf_operator.api.governance_status import GovernanceStatus, MembersStatus, ProposalStatus, SharesStatus
 from ccf_operator.ccf.governance.action_descriptions import THE_OPERATOR, describe_actions
 from ccf_operator.domain.presentation.member_instructions import (

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from ccf_operator.api.decision import Action
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.domain.presentation.message import (

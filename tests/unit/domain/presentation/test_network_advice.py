@@ -1,7 +1,5 @@
 """The advice for DNS and connectivity problems."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

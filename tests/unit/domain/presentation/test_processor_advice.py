@@ -1,7 +1,5 @@
 """The advice for joiners that are refused for their CPU model or firmware outside a rollout."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.status import JoinFailures, RefusedAttestation

@@ -1,7 +1,5 @@
 """The advice for unresponsive nodes, which depends on the state of their pods and Kubernetes nodes."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from typing import Any

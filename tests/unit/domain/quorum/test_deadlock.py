@@ -1,7 +1,5 @@
 """The service is a to e. The members have voted to replace d and e by j and k, and c, d and e have terminated."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Tests which pod gets the label that the primary Service selects."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.node_status import Backfill, StopReason

@@ -1,7 +1,5 @@
 """Tests when the Services leave out a node that seems to hang."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

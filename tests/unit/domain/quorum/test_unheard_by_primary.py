@@ -1,7 +1,5 @@
 """Nodes that respond to the operator, but whose acknowledgements do not reach the primary."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

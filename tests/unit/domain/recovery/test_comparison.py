@@ -1,7 +1,5 @@
 """A candidate counts as recovered only after its ledger is compared. A failed comparer only causes a retry."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

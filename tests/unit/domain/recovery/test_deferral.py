@@ -1,7 +1,5 @@
 """Older files are compared after the opening only with a recent verification and a second copy."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

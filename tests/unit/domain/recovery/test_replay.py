@@ -1,7 +1,5 @@
 """The time limit for a replay that reports no progress."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 from ccf_operator.domain.recovery.data_loss.findings import (
     BelowHighWaterMark,
     ConfigurationName,

@@ -1,7 +1,5 @@
 """How many more Kubernetes nodes can be lost before a recovery requires approval."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.node_status import Ended, NodeRecord, TerminationEvidence

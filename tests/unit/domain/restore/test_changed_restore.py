@@ -1,7 +1,5 @@
 """Tests a change to `spec.restore` at each stage before the adoption."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A new network that is restored from a backup."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

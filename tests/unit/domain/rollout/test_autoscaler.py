@@ -1,7 +1,5 @@
 """The Cluster Autoscaler may move a node only while the operator can replace it without the members."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.operator_member_status import AwaitedProposal, OperatorMemberStatus

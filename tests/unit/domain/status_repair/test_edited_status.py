@@ -1,7 +1,5 @@
 """The operator trusts a manually edited status only if the nodes and kubelets do not contradict it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

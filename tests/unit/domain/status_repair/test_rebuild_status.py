@@ -1,7 +1,5 @@
 """If a network loses its status while its nodes run, the operator rebuilds it only from unambiguous evidence."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Evidence that a status is older than the cluster's state, and similar cases that are harmless."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The attempt history can prove that the service continues a volume for which release 0.3.0 did not record that."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.attempt_status import Approval, AttemptResult, AttemptSummary, CandidateOutcome, CandidateResult

@@ -1,7 +1,5 @@
 """Imported volumes have no high-water mark, so only the candidates show that joiners will start from a snapshot."""
 
-from __future__ import annotations
-
 import pytest
 
 from ccf_operator.api.attempt_status import Candidate

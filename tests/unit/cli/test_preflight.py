@@ -571,7 +571,7 @@ def test_dry_run_report_matches_the_golden_file_and_json_lists_every_pod(error, 
     assert [one["id"] for one in document(sections)["findings"]] == list(PURPOSES)
     out = plain(100)
     with out.capture() as captured:
-        for line in report(sections):
+        for line in report(sections, verbose=True):
             out.print(line, crop=False)
     assert [line.rstrip() for line in captured.get().splitlines()] == wording
 
@@ -585,6 +585,6 @@ def test_findings_are_reported_as_json_and_as_text(wording):
     assert list(found["findings"][1]) == ["namespace", "network", "id", "result", "message", "fix"]
     out = plain(60)
     with out.capture() as captured:
-        for line in report(sections):
+        for line in report(sections, verbose=False):
             out.print(line, crop=False)
     assert [line.rstrip() for line in captured.get().splitlines()] == wording

@@ -29,6 +29,7 @@ from ccf_operator.cli.preflight.findings import Finding, Result
 from ccf_operator.cli.preflight.grouping import grouped
 from ccf_operator.cli.preflight.manifest import Manifest, parse_manifest
 from ccf_operator.cli.preflight.reads import Cluster, current_namespace
+from ccf_operator.cli.preflight.reported import STATUS
 from ccf_operator.model.plurals import counted
 
 Name = Annotated[
@@ -62,7 +63,9 @@ OperatorImage = Annotated[
         "--operator-image", metavar="IMAGE", help="The operator's image. The default is that of the running operator."
     ),
 ]
+Verbose = Annotated[bool, typer.Option("--verbose", help="Also list the checks that pass.")]
 
+_MOST_URGENT_FIRST = (Result.FAILURE, Result.WARNING, Result.SKIPPED, Result.PASS)
 _STYLES = {Result.PASS: "good", Result.WARNING: "warn", Result.FAILURE: "bad", Result.SKIPPED: "dim"}
 _WIDTH = max(map(len, Result))
 
@@ -74,6 +77,7 @@ async def check(
     filename: File = None,
     as_operator: AsOperator = False,
     operator_image: OperatorImage = None,
+    verbose: Verbose = False,
     output: Output = Format.TEXT,
     connectivity: Connectivity = Route.AUTO,
 ) -> None:
@@ -96,7 +100,7 @@ async def check(
         with selecting((kubectl if section.namespace == namespace else kubectl.within(section.namespace)).flags):
             sections.append(replace(section, findings=[_with_flags(one) for one in section.findings]))
     if output is Format.TEXT:
-        for line in report(sections):
+        for line in report(sections, verbose=verbose):
             console().print(line, crop=False)
     else:
         write(document(sections), output)
@@ -141,12 +145,13 @@ def document(sections: Sequence[Section]) -> dict[str, Any]:
     }
 
 
-def report(sections: Sequence[Section]) -> Iterator[RenderableType]:
-    """Yield the lines of the text output."""
-    for section in sections:
+def report(sections: Sequence[Section], *, verbose: bool) -> Iterator[RenderableType]:
+    """Yield the lines of the text output, with the most urgent section and finding first."""
+    for section in sorted(sections, key=lambda one: min(map(_rank, one.findings))):
         title = f"Network {section.network}" if section.network is not None else "Installation"
         yield Text(f"{title} (namespace {section.namespace})", style="title")
-        for group in grouped(section.findings):
+        shown = [one for one in section.findings if verbose or one.result is not Result.PASS]
+        for group in grouped(sorted(shown, key=_rank)):
             for label, message in group.lines:
                 first, *rest = paragraphs(f"{label}: {message}", shortens_ids=False)
                 assert isinstance(first, Text)
@@ -155,9 +160,18 @@ def report(sections: Sequence[Section]) -> Iterator[RenderableType]:
                 yield from _indented(rest)
             if group.fix is not None:
                 yield from _indented(paragraphs(f"Fix: {group.fix}", shortens_ids=False))
+        if passes := len(section.findings) - len(shown):
+            yield marked(Result.PASS.ljust(_WIDTH), f"{counted(passes, 'check')} passed.", _STYLES[Result.PASS])
         yield Text()
     counts = _counts(sections)
     yield Text(", ".join(f"{result.value}: {counts[result]}" for result in Result))
+    if counts[Result.PASS] and not verbose:
+        yield Text("To list the checks that passed, add --verbose.", style="dim")
+
+
+def _rank(found: Finding) -> int:
+    """Return the position in the text output. The operator's next step is only a warning, but it comes first."""
+    return -1 if found.id == STATUS else _MOST_URGENT_FIRST.index(found.result)
 
 
 def _indented(parts: Sequence[Text | Commands]) -> Iterator[RenderableType]:

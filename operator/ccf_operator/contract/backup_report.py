@@ -94,8 +94,6 @@ def _to_fields(report: BackupReport) -> dict[str, Any]:
     short = {name: text[:_LIMIT] for name in ("problem", "damage") if (text := getattr(report, name)) is not None}
     tx_id = str(report.tx_id) if report.tx_id is not None else None
     fields = {**asdict(report), **short, "tx_id": tx_id, "removed": report.removed[:MAX_REMOVED]}
-    if report.missed_seqno is None:  # After a rollback, release 0.8.0 rejects a report with this key.
-        del fields["missed_seqno"]
     if (existing := report.existing) is not None:
         fields["existing"] |= {"content": _to_fields(existing.content), "created_at": existing.created_at.isoformat()}
     return fields

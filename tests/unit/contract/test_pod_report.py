@@ -15,10 +15,6 @@ def test_malformed_or_oversized_report_parses_as_none(module, text: str) -> None
     assert module.parse_report(text) is None
 
 
-def test_backup_report_has_no_key_for_a_seqno_that_it_did_not_miss() -> None:
-    assert "missed_seqno" not in backup_report.dump_report(backup_report.BackupReport())
-
-
 @pytest.mark.parametrize(
     ("created_at", "is_read"), [("2026-01-01T00:00:00Z", True), ("0001-01-01T00:00:00+01:00", False)]
 )

@@ -12,6 +12,7 @@ from ccf_operator.backup.archive.signalling import is_copy, is_written_by_alias
 from ccf_operator.backup.restoring import restore
 from ccf_operator.backup.verification import verify_stored
 from ccf_operator.cli.governance.offline_signing import load, read_signature
+from ccf_operator.contract import backup_report
 from ccf_operator.contract.site_signals import Challenge, Heartbeat, Standbys
 from ccf_operator.contract.volume_annotation import read_annotation, write_annotation
 from ccf_operator.controller.network_object import status_of, to_wire
@@ -168,6 +169,13 @@ def test_a_volume_is_scanned_and_scrubbed(release, tmp_path) -> None:
     assert (found.lineage, found.service_key, found.recovery_count) == ([0, 1], survey["serviceKey"], 1)
     scrubbed = scrub(volume, volume, ScrubOrder(1, 2, whole=True), silent)
     assert (scrubbed.damage, scrubbed.up_to.seqno) == (None, survey["committedEnd"])
+
+
+@pytest.mark.parametrize("release", WITH_BACKUPS)
+def test_the_report_of_a_backup_is_read(release: str) -> None:
+    report = backup_report.parse_report((FIXTURES / release / "backup.json").read_text())
+    assert report is not None
+    assert (str(report.tx_id), report.missed_seqno) == (read(release, "backup.json")["tx_id"], None)
 
 
 @pytest.mark.parametrize("release", WITH_BACKUPS)

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from datetime import timedelta
 
 from ccf_operator.ccf.versions.advisories import END_OF_SUPPORT, OLDEST_RECOMMENDED
-from ccf_operator.ccf.versions.capabilities import CAPABILITIES, Evidence
+from ccf_operator.ccf.versions.capabilities import CAPABILITIES
 from ccf_operator.ccf.versions.configuration_keys import CHANGES
 from ccf_operator.ccf.versions.operator_features import PARSED
 from ccf_operator.ccf.versions.releases import ASSUMED, LINES, NEWEST, Releases
@@ -68,6 +68,8 @@ Use CCF {NEWEST}. The operator also runs older releases, but it cannot work arou
 | Release | What it fixes |
 |---|---|
 | 7.0.12 | A node skips a snapshot that it cannot read |
+| 7.0.13 | A follower no longer commits a fork that the primary abandoned |
+| 7.0.14 | Two nodes that connect to each other at the same time no longer stay disconnected |
 | 7.0.15 | Replication no longer stalls after elections and lost connections |
 | 7.0.19 | A recovered node no longer reuses unfinished ledger files of the previous service |
 | 7.0.21 | A recovered primary no longer signs before its certificate is recorded, and nodes that join from an older \
@@ -177,7 +179,7 @@ primary's pod is evicted or deleted before the node is retired. You can [enable 
 
 ## Behavior by version
 
-This table lists the first 6.0 and 7.0 release with each behavior, and its effect on networks that the operator runs.
+The operator and the plugin adapt to the following behaviors. The table lists the first 6.0 and 7.0 release with each.
 The sources are pull requests of [microsoft/CCF](https://github.com/microsoft/CCF) (#), its changelog, and
 [CCF facts](../development/ccf-facts.md) (§). An entry marked *inferred* has not been confirmed on a running node or in
 CCF's source.
@@ -187,6 +189,12 @@ CCF's source.
 """
 
 _FAULTS = """
+These differences can affect your own settings:
+
+- From 7.0.5, only the node's user can read its files (mode 0600). Every pod that reads a volume must run as that user.
+- From 7.0.7 or earlier, the default of `maxRetriesCount` for an endorsement server is ten instead of three.
+- From 7.0.17, a node runs one more worker thread than `workerThreads` specifies, or two by default. It can use more
+  CPU.
 ## CCF bugs with no known fix
 
 | Bug | Source | What the operator does |
@@ -256,13 +264,13 @@ def _lines() -> Iterator[str]:
 
 def _capabilities() -> Iterator[str]:
     for row in CAPABILITIES.values():
-        yield f"| {_first(row.releases)} | {row.means} | {_source(row.source, row.evidence)} |\n"
+        yield f"| {_first(row.releases)} | {row.means} | {row.source} |\n"
 
 
 def _keys() -> Iterator[str]:
     for change in CHANGES:
         keys = ", ".join(f"`{key}`" for key in change.keys)
-        yield f"| {_first(change.releases)} | {keys} | {_source(change.source, change.evidence)} |\n"
+        yield f"| {_first(change.releases)} | {keys} | {change.source} |\n"
 
 
 def _first(releases: Releases) -> str:
@@ -276,10 +284,6 @@ def _span(releases: Releases, major: int) -> str:
         return "–"
     end = next((f", before {end}" for end in releases.until if end.major == major), "")
     return f"{'all' if first <= LINES[major].oldest else first}{end}"
-
-
-def _source(source: str, evidence: Evidence) -> str:
-    return source if evidence is Evidence.SEEN else f"{source}; *inferred*"
 
 
 def main(files: list[str]) -> None:

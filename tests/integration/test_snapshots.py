@@ -6,6 +6,7 @@ import pytest
 
 from ccf_operator.ccf.ledger.snapshots import complete_snapshots
 from ccf_operator.ccf.versions.capabilities import Capability, supports
+from ccf_operator.ccf.versions.configuration_keys import keys_of
 from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.domain.governance.snapshots import LEAST
 from ccf_operator.model import labels, names
@@ -43,7 +44,7 @@ async def bring_snapshots_to_every_volume(world: World) -> None:
         newest = {max((one.seqno for one in complete_snapshots([it])), default=0) for it in directories}
         return len(newest) == 1 and 0 not in newest
 
-    if simulator_supports(Capability.BACKUP_SNAPSHOT_FETCH):
+    if "snapshots.backup_fetch.enabled" in keys_of(CCFVersion.parse(VERSION)):
         await until("that backups have fetched the newest snapshot", have_the_newest)
         return
     for snapshot in [path for directory in directories for path in directory.glob("snapshot_*.committed")]:

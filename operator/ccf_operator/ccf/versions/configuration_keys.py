@@ -12,7 +12,6 @@ from functools import cache
 from typing import Any, Final
 
 from ccf_operator.api.owned_keys import INTERFACE
-from ccf_operator.ccf.versions.capabilities import Evidence
 from ccf_operator.ccf.versions.releases import ALL, Releases, since
 from ccf_operator.ccf.versions.version import CCFVersion
 
@@ -25,7 +24,6 @@ class Change:
     releases: Releases
     source: str
     """The reference that documents the change, as in `capabilities.Row`."""
-    evidence: Evidence = Evidence.SEEN
 
 
 def _keys(parent: str, names: str) -> tuple[str, ...]:

@@ -20,10 +20,9 @@ def test_every_capability_has_a_source_and_a_description() -> None:
     ("capability", "without", "having"),
     [
         (Capability.OPERATOR_FEATURES, ["6.0.16"], ["6.0.28", "7.0.0-dev7", "7.0.0"]),
-        (Capability.BACKUP_SNAPSHOT_FETCH, ["6.0.28", "7.0.0-dev11"], ["7.0.0-dev12", "7.0.22", "7.1.0"]),
-        (Capability.SNAPSHOTS_BEYOND_LEDGER, ["6.0.27", "7.0.0", "7.0.3"], ["6.0.28", "7.0.4"]),
-        (Capability.FORMER_NODES_DELETED, ["6.0.28", "7.0.12"], ["7.0.13"]),
-        (Capability.MEMORY_USAGE, ["7.0.0-rc2", "7.0.22"], ["6.0.28", "7.0.0-rc1"]),
+        (Capability.COSE_SNAPSHOT_RECEIPTS, ["6.0.28", "7.0.0-dev11"], ["7.0.0-dev12", "7.0.22", "7.1.0"]),
+        (Capability.PLAIN_USER_DATA, ["6.0.28", "7.0.12"], ["7.0.13"]),
+        (Capability.READS_JSON_SNAPSHOT_RECEIPTS, ["7.0.25", "7.0.34"], ["6.0.28", "7.0.24"]),
         (Capability.SINGLE_EXECUTABLE, ["6.0.28", "8.0.0"], ["7.0.0-dev5"]),
     ],
 )

@@ -8,7 +8,7 @@ from ccf_operator.api.node_status import Command
 from histories.search import SEARCH
 from histories.service.events import apply_events, event_sequence, events
 from histories.service.joiner_events import ARRIVALS
-from histories.service.test_lone_winner import BOTH, joined, set_nodes, wait, with_candidates
+from histories.service.recovery_steps import BOTH, joined, set_nodes, wait, with_candidates
 from model.governed import GovernedHistory
 from model.history import History
 from model.joiner_logs import TIMED_OUT

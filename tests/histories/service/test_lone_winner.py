@@ -5,29 +5,15 @@ import pytest
 from ccf_operator.api.node_status import PodState
 from ccf_operator.api.reasons import Reason
 from ccf_operator.domain.recovery.recovered_network import JOINER_WAIT_LIMIT
-from model.governed import GovernedHistory
+from histories.service.recovery_steps import BOTH, joined, set_nodes, wait, with_candidates
 from model.history import History
 from model.steps.scenarios import (
     has_winner,
     heal_and_assert_healthy,
     is_awaiting_members,
-    kill,
     names,
     reconcile_until,
 )
-
-BOTH = pytest.mark.parametrize("kind", [History, GovernedHistory], ids=["members only", "operator member"])
-
-
-def with_candidates(kind=History, nodes=3):
-    history = kind(nodes, storage={"durability": "Synchronous"})
-    history.settle()
-    history.open()
-    history.settle()
-    history.write()
-    kill(history)
-    reconcile_until(history, lambda: history.status.attempt and len(history.processes()) == nodes)
-    return history
 
 
 def without_hosts(kind=History, nodes=3):
@@ -47,24 +33,6 @@ def stuck_in(state, kind=History):
 def cordon(history, is_cordoned):
     for machine in history.cluster.machines.values():
         machine.cordoned = is_cordoned
-
-
-def wait(history, seconds):
-    """Let the operator work for this long, or until it asks the members."""
-    began = history.now
-    while (history.now - began).total_seconds() < seconds and not is_awaiting_members(history):
-        history.reconcile()
-        history.reconcile()
-        history.pass_time(12)
-
-
-def set_nodes(history, nodes):
-    history.spec = history.spec.model_copy(update={"nodes": nodes})
-    history.generation += 1
-
-
-def joined(history):
-    return sum(record.joined_at is not None for record in history.status.live_nodes() if record.stop is None)
 
 
 @BOTH

@@ -3,12 +3,9 @@ import json
 import pytest
 
 from ccf_operator.ccf.joiner_log import last_join_error, logged_node_id
+from support.log_lines import REFUSED, text, transient
 
 OWN, OTHER = "ab" * 32, "cd" * 32
-
-
-def text(message, level="info "):
-    return f"2027-01-05T22:10:07.123456Z -0.001 0   [{level}] CCF/src/node/node_state.h:616        | {message}\n"
 
 
 def as_json(message):
@@ -37,11 +34,6 @@ def test_other_text_names_no_node(log):
     assert logged_node_id(log) is None
 
 
-def transient(error):
-    return f"Transient error contacting 127.196.1.1:8080 to join: {error}. The join timer will retry."
-
-
-REFUSED = "Could not connect to server (7)"
 PROXY = "http://user:hunter2@proxy:3128"
 
 

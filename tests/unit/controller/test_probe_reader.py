@@ -7,8 +7,8 @@ from ccf_operator.domain.observation import ContainerView, PodView, ProbeOutput
 from ccf_operator.kube.errors import Forbidden
 from ccf_operator.model import labels
 from support.domain.given import UID, ended_container, pod
+from support.log_lines import REFUSED, text, transient
 from unit.ccf.log_ends import NO_SPACE, in_json, log_of_busy_primary, recorded, reported
-from unit.ccf.test_joiner_log import REFUSED, text, transient
 
 
 class ReaderHarness:

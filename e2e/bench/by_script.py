@@ -18,6 +18,7 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.states import StartupState
 from ccf_operator.controller.network_object import network_ref, spec_of, status_of
+from ccf_operator.domain.default_durability import with_default_durability
 from ccf_operator.domain.observation import SpecReferences
 from ccf_operator.kube.gateway import Gateway
 from ccf_operator.model import labels, names
@@ -49,8 +50,8 @@ class Script:
 
     def __init__(self, setup: Setup, platform: Platform) -> None:
         self._setup, self._platform = setup, platform
-        self._network, self._spec = network_ref(setup.before), spec_of(setup.before)
-        self._status = status_of(setup.before)
+        self._network, self._status = network_ref(setup.before), status_of(setup.before)
+        self._spec = with_default_durability(spec_of(setup.before), self._status)
         self._used = [_volume_of(self._status, node) for node in setup.old]
         self.certificate = self._status.service.certificate or ""
         self.candidates = [self._plan(volume, Command.RECOVER) for volume in self._used]
@@ -66,7 +67,7 @@ class Script:
             killed = set(self._setup.killed)
             await self._wait("the majority has terminated", lambda events: all_ended(events, killed))
             await self._delete(gateway, self._setup.old)
-            await self._create(gateway, self.candidates)
+            await self.create(gateway, self.candidates)
             await self._until(
                 http, self.candidates, lambda state: state["state"] == StartupState.PART_OF_PUBLIC_NETWORK
             )
@@ -80,7 +81,7 @@ class Script:
                     self.winner.name, self._network.name, self._network.namespace, self._platform.cluster_domain
                 )
                 joiner.join_address = names.authority(host, names.CLIENT_PORT)
-            await self._create(gateway, self.joiners)
+            await self.create(gateway, self.joiners)
             # A joiner can report this state before it has replicated anything (CCF facts §8.8).
             await self._until(
                 http,
@@ -105,7 +106,8 @@ class Script:
         self._status.nodes.append(record)
         return record
 
-    async def _create(self, gateway: Gateway, records: Iterable[NodeRecord]) -> None:
+    async def create(self, gateway: Gateway, records: Iterable[NodeRecord]) -> None:
+        """Create the ConfigMap and the pod of each planned node."""
         await asyncio.gather(*(self._create_one(gateway, record) for record in records))
 
     async def _create_one(self, gateway: Gateway, record: NodeRecord) -> None:

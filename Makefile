@@ -142,12 +142,8 @@ tooling: $(STAMP) ## Test the development tools: simulator, test cluster, demo, 
 soak: $(STAMP) ## Simulate thousands of new random histories. HISTORIES=n sets the number of each kind (default 3000)
 	CCF_SOAK=1 CCF_HISTORIES=$(or $(HISTORIES),3000) $(PYTEST) --numprocesses=logical --dist=worksteal tests/histories
 
-fuzz: $(STAMP) ## Fuzz the parsers with atheris (not in CI). TARGET=ledger selects one. FUZZ_SECONDS=n limits each (default 120)
-	test -d build/atheris || $(BIN)/pip install --quiet --disable-pip-version-check --target build/atheris 'atheris>=3.1'
-	for target in $(or $(TARGET),ledger snapshot cose http manifest); do \
-		PYTHONPATH=operator:tests:build/atheris $(BIN)/python -m fuzz $$target build/fuzz \
-			-max_total_time=$(or $(FUZZ_SECONDS),120) || exit; \
-	done
+fuzz: $(STAMP) ## Fuzz the parsers with random mutations (not in CI). TARGET=ledger selects one. FUZZ_SECONDS=n limits each (default 120)
+	PYTHONPATH=operator:tests $(BIN)/python -m fuzz build/fuzz $(or $(FUZZ_SECONDS),120) $(TARGET)
 
 contract: $(STAMP) ## Compare the simulator with recordings and ledgers of real CCF nodes
 	$(PYTEST) --numprocesses=auto --dist=loadfile tests/contract -m "$(SELECTION)" $(SLICING)

@@ -1,32 +1,35 @@
-"""Fuzzes one parser with atheris: `python -m fuzz TARGET DIRECTORY [libFuzzer options]`. See `make fuzz`.
+"""Fuzzes the parsers: `python -m fuzz DIRECTORY SECONDS [TARGET...]`. See `make fuzz`."""
 
-DIRECTORY keeps the corpus of each target between runs, and any input that fails.
-"""
-
-import hashlib
-import os
+import argparse
+import faulthandler
+import resource
 import sys
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
-import atheris
+from fuzz.runner import fuzz
+from fuzz.targets import TARGETS
 
-with atheris.instrument_imports(include=["ccf_operator"]):
-    from fuzz.targets import TARGETS
+HANG_SECONDS = 60
+"""How long a target may exceed its time before the process prints its stack and exits."""
+MEMORY_BYTES = 10**9
 
 
-def main(name: str, directory: str, *options: str) -> None:
-    target, corpus, scratch = TARGETS[name], Path(directory, name), Path(directory, "scratch", name)
-    for needed in (corpus, scratch):
-        needed.mkdir(parents=True, exist_ok=True)
-    with TemporaryDirectory() as temporary:
-        for seed in target.seeds(Path(temporary)):
-            (corpus / hashlib.sha256(seed).hexdigest()).write_bytes(seed)
-    defaults = ["-rss_limit_mb=1000", "-timeout=30", "-max_len=16384", "-print_final_stats=1"]
-    arguments = [sys.argv[0], str(corpus), f"-artifact_prefix={os.path.join(directory, name)}-", *defaults, *options]
-    atheris.Setup(arguments, lambda data: target.run(data, scratch))
-    atheris.Fuzz()
+def main() -> None:
+    parser = argparse.ArgumentParser(prog="python -m fuzz", description=__doc__)
+    parser.add_argument("directory", type=Path, help="where a failing input stays")
+    parser.add_argument("seconds", type=float, help="the time for each target")
+    parser.add_argument("targets", nargs="*", choices=list(TARGETS), help="default: all")
+    options = parser.parse_args()
+    options.directory.mkdir(parents=True, exist_ok=True)
+    if sys.platform == "linux":  # A parser that trusts a length in its input then raises MemoryError.
+        resource.setrlimit(resource.RLIMIT_DATA, (MEMORY_BYTES, MEMORY_BYTES))
+    for name in options.targets or TARGETS:
+        saved = options.directory / f"{name}.input"
+        print(f"{name}: if this fails, the input is in {saved}", flush=True)
+        faulthandler.dump_traceback_later(options.seconds + HANG_SECONDS, exit=True)
+        accepted = fuzz(TARGETS[name], saved, options.seconds)
+        print(f"{name}: accepted {accepted[True]} of {accepted.total()} inputs")
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main()

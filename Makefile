@@ -170,7 +170,7 @@ e2e-all: $(STAMP) ## Run all scenarios and integration tests on simulated CCF 6.
 	done; exit $${failed:-0}
 
 # The archive is checked first, because starting the cluster can take minutes. The new tag replaces `latest`, which would be pulled.
-e2e-ccf: $(STAMP) ## Run the recovery, rollout, client, hang and webhook scenarios on a CCF image (not in CI). CCF_ARCHIVE=FILE is from `docker save`
+e2e-ccf: $(STAMP) ## Run the recovery, rollout, client, hang and webhook scenarios on a CCF image. CCF_ARCHIVE=FILE is from `docker save`
 	$(if $(CCF_ARCHIVE),,$(error Set CCF_ARCHIVE to a file that `docker save` wrote for a CCF image))
 	$(if $(filter existing,$(CLUSTER)),$(error CCF_ARCHIVE needs the local test cluster. With CLUSTER=existing, use `make e2e CCF_IMAGE=…`))
 	e2e/cluster/cluster image name "$$CCF_ARCHIVE"

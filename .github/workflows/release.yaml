@@ -12,6 +12,9 @@ jobs:
   test:
     uses: ./.github/workflows/ci.yaml
 
+  nightly:
+    uses: ./.github/workflows/ccf-release.yaml
+
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
@@ -46,7 +49,7 @@ jobs:
 
   # Only this job can write. It runs neither the project's code nor its dependencies.
   publish:
-    needs: [test, build]
+    needs: [test, nightly, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:

@@ -84,7 +84,7 @@ async def test_vote_and_listing_succeed_while_ccf_deletes_another_proposal(servi
     assert not pending
 
     other = await service.propose()
-    pending = before_request(monkeypatch, "read", "/actions", lambda: service.delete(other))
+    pending = before_request(monkeypatch, "read", f"{other}/actions", lambda: service.delete(other))
     assert [one["proposalId"] for one in await service.members.read("proposals")] == [wanted]
     assert not pending
 

@@ -6,7 +6,7 @@ from support.cli.phases import observe  # type: ignore[import-not-found]
 
 
 def status_with_two_hosts_off() -> str:
-    return sections(status_screen(observe(hosts_off())), SUMMARY, "Next")
+    return sections(status_screen(observe(hosts_off())), SUMMARY)
 
 
 def candidates_after_one_host_returned() -> str:

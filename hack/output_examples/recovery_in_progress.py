@@ -6,7 +6,7 @@ from support.cli.phases import observe_history  # type: ignore[import-not-found]
 
 
 def status_after_two_nodes_are_deleted() -> str:
-    return sections(status_screen(observe_history(two_nodes_deleted())), SUMMARY, "Next")
+    return sections(status_screen(observe_history(two_nodes_deleted())), SUMMARY)
 
 
 EXAMPLES = {"deleted-nodes-status": status_after_two_nodes_are_deleted}

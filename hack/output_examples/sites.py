@@ -17,9 +17,10 @@ def _status(site: Site, reason: Reason, title: str = SUMMARY) -> str:
 
 
 def _failover(site: Site, fenced_site: str) -> str:
-    """Return the output up to the prompt, and the result. The lines between them repeat the possible loss."""
+    """Return the archive, the warning, the prompt and the result. The other lines repeat these or the page."""
     preview, answer, result = failover_output(site, fenced_site).partition(ANSWER)
-    return f"{preview}{answer}\n{OMISSION}\n{lines_with(result, 'Final TxID')}"
+    shown = sections(preview, "Archive", "Before you decide", "Is ")
+    return f"{shown}{answer}\n{OMISSION}\n{lines_with(result, 'Final TxID')}"
 
 
 def _restored(site_name: str | None, *, has_old_key: bool = False) -> Site:

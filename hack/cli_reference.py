@@ -103,7 +103,7 @@ def _sections(command: Any, path: str, shared: dict[Entry, str]) -> Iterator[str
     arguments = [one for one in command.params if one.param_type_name == "argument"]
     options = list(_options(command))
     yield f"Usage: `{' '.join(['kubectl ccf', path, *map(_metavar, arguments), '[OPTIONS]'])}`\n"
-    rows = [_row(_metavar(one), one.help) for one in arguments]
+    rows = [_row(_metavar(one), one.help.removesuffix(_IN_INTRODUCTION)) for one in arguments]
     rows += [_row(*entry) for _, entry in options if entry not in shared]
     if rows:
         yield _table("Argument or option", "Description", rows)
@@ -121,6 +121,7 @@ def _table(first: str, second: str, rows: list[str]) -> str:
 
 
 _CLUSTER = ("namespace", "context", "kubeconfig")
+_IN_INTRODUCTION = " You can omit it with --url."
 
 
 def _metavar(parameter: Any) -> str:

@@ -97,7 +97,11 @@ def _phases() -> Iterator[str]:
         yield f"## Phase {phase.value}\n\n{_PHASES[phase]}\n\n"
         yield "| reason | meaning | what to do | health |\n|---|---|---|---|\n"
         for meaning in MEANINGS:
-            if phase in meaning.phases:
+            first = next(one for one in Phase if one in meaning.phases)
+            if phase in meaning.phases and phase is not first:
+                link = f"See [{first.value}](#phase-{first.value.lower()})."
+                yield f"| `{meaning.reason.value}` | {link} | The same | {meaning.health.value} |\n"
+            elif phase is first:
                 todo = meaning.do or ("–" if meaning.health is Health.SERVES else "see `nextStep`")
                 if meaning.runbook is not None:
                     todo += f" See the [runbook](../runbooks/{meaning.runbook.value})."

@@ -9,8 +9,12 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
+from ccf_operator.api.ccf_settings import DATA_SIZE_PATTERN
+from ccf_operator.api.cel_rules import PATTERNS
 from ccf_operator.api.crd import INTERNAL, Schema, definitions
+from ccf_operator.api.references import OBJECT_NAME_PATTERN
 from ccf_operator.model import labels
+from ccf_operator.model.durations import DURATION_PATTERN
 
 _BOUNDS = {
     "minimum": "At least {}.",
@@ -23,6 +27,12 @@ _BOUNDS = {
 }
 _OBVIOUS_LIMITS = {"minLength": 1}
 """Limits that are too obvious to show."""
+_FORMATS = {
+    PATTERNS[DURATION_PATTERN]: "duration",
+    PATTERNS[DATA_SIZE_PATTERN]: "size",
+    PATTERNS[OBJECT_NAME_PATTERN]: "name",
+}
+"""The formats that many fields share, by their validation message. Only the spec of CCFNetwork shows these messages."""
 INTERNAL_PAGE = "../development/internal-status.md"
 _INTERNAL_HEAD = """\
 # Internal status fields
@@ -54,7 +64,8 @@ def pages_of(definition: Mapping[str, Any], tables: Tables) -> dict[str, str]:
     short = ", ".join(f"`{name}`" for name in names["shortNames"])
     usage = (
         f"{root['description']}\n\nUse `apiVersion: {definition['spec']['group']}/{version['name']}` and "
-        f"`kind: {kind}`. The short name for kubectl is {short}.\n"
+        f"`kind: {kind}`. The short name for kubectl is {short}. The API server rejects an invalid object with one of "
+        "the messages that this page lists for validation.\n"
     )
     spec_page = f"{singular}-spec.md" if kind == labels.KIND else f"{singular}.md"
     status_page = spec_page.replace("-spec", "-status")
@@ -67,8 +78,9 @@ def pages_of(definition: Mapping[str, Any], tables: Tables) -> dict[str, str]:
         return {spec_page: _head(kind, singular) + usage + spec + status}
     after_spec = f"\nSee also the [status fields]({status_page}) and the [effects of spec changes](spec-changes.md).\n"
     after_status = f"See also the [spec fields]({spec_page}) and the [conditions and reasons](conditions.md).\n"
+    formats = "\n## Formats\n\n" + "".join(f"- **{name.title()}.** {message}\n" for message, name in _FORMATS.items())
     return {
-        spec_page: _head(f"{kind} spec", f"{singular}.spec") + usage + after_spec + spec,
+        spec_page: _head(f"{kind} spec", f"{singular}.spec") + usage + after_spec + spec + formats,
         status_page: _head(f"{kind} status", f"{singular}.status") + after_status + status,
     }
 
@@ -82,9 +94,13 @@ def _head(title: str, explained: str) -> str:
 
 
 def _rules(schema: Schema, *, heading: str = "") -> Iterator[str]:
-    """Yield the validation messages of an object as a labelled list."""
-    if messages := _messages(schema):
-        yield f"{heading}\n**Validation rules.** The API server rejects an invalid object with one of these messages:\n"
+    """Yield the validation messages of an object as a labelled list, except those that repeat a field's row."""
+    in_rows = {
+        _escaped(field.get("description", "")).replace("Not allowed.", f"Remove the field {name}.")
+        for name, field in schema["properties"].items()
+    }
+    if messages := [message for message in _messages(schema) if message not in in_rows]:
+        yield f"{heading}\n**Validation rules.**\n"
         yield "".join(f"\n- {message}" for message in messages) + "\n"
 
 
@@ -177,9 +193,14 @@ def _meaning(field: Schema) -> str:
     limits = {key: field[key] for key in _BOUNDS if key in field and field[key] != _OBVIOUS_LIMITS.get(key)}
     rules = [_BOUNDS[key].format(limit).replace(" 1 items", " 1 item") for key, limit in limits.items()]
     if "properties" not in inner:
-        rules += _messages(inner)
+        rules += [_format_link(message) for message in _messages(inner)]
     description = _escaped(field.get("description", ""))
     return f"{description}<br>**Validation:** {' '.join(rules)}" if rules else description
+
+
+def _format_link(message: str) -> str:
+    """Return a link for the message of a shared format, and any other message unchanged."""
+    return f"A [{_FORMATS[message]}](ccfnetwork-spec.md#formats)." if message in _FORMATS else message
 
 
 def _messages(schema: Schema) -> list[str]:

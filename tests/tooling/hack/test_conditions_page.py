@@ -23,3 +23,8 @@ def test_page_lists_every_phase_reason_and_condition() -> None:
 def test_the_command_writes_the_page(tmp_path: Path) -> None:
     conditions_page.main([str(tmp_path / "page.md")])
     assert (tmp_path / "page.md").read_text() == conditions_page.page()
+
+
+def test_a_reason_of_several_phases_is_explained_in_the_first() -> None:
+    rows = [row for row in conditions_page.page().splitlines() if row.startswith("| `QuorumSuspected` |")]
+    assert ["See [Creating](#phase-creating)." in row for row in rows] == [False, True, True]

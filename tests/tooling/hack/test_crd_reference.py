@@ -97,3 +97,19 @@ def test_user_documentation_mentions_no_internal_status_field():
     mentioned = {path for text in texts for path in re.findall(r"status(?:\.\w+)+", re.sub(r"\[[^]\n]*\]", "", text))}
     assert "status.highWaterMark.txID" in mentioned
     assert mentioned & internal == set()
+
+
+def test_a_refused_field_has_its_reason_only_in_its_row() -> None:
+    rules = [{"rule": "…", "message": message} for message in ("Remove the field port. It is fixed.", "Other.")]
+    shown = page(
+        {"port": {"type": "integer", "description": "Not allowed. It is fixed."}}, **{"x-kubernetes-validations": rules}
+    )
+    assert shown.count("It is fixed.") == 1
+    assert "\n- Other.\n" in shown
+
+
+def test_a_common_format_is_stated_once_and_its_fields_link_to_it() -> None:
+    pages = crd_reference.pages()
+    assert "".join(pages.values()).count("Use a number with the unit h, m, s or ms") == 1
+    assert "\n## Formats\n" in pages["ccfnetwork-spec.md"]
+    assert "A [duration](ccfnetwork-spec.md#formats)." in pages["ccfbackup.md"]

@@ -18,7 +18,7 @@ CCF 7 repeats only the status code when the node exits, so the line with `Invali
 """
 
 _TCB_NOT_ALLOWED = re.compile("Quote CPUID is unknown|Quote TCB version is too low|Unknown quote verification error")
-"""Releases name the cause with status 401. 7.0.0-dev7 answers 500 for both, and the joiner keeps retrying."""
+"""CCF names the cause with status 401. Before 6.0.24, it answers 500 for both, and the joiner keeps retrying."""
 
 _REFUSALS = {
     RefusedAttestation.HOST_DATA: re.compile("Quote host data is not authorised"),

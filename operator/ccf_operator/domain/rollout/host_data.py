@@ -47,7 +47,7 @@ def with_attested_code(context: ReadOnlyContext) -> JoinFailures | None:
         return failures
     if failures.refused is RefusedAttestation.OTHER:  # The termination message can lack the line that names the cause.
         failures = failures.model_copy(update={"refused": refused_attestation(log.text) or failures.refused})
-    elif is_tcb_refused(log.text):  # Such a joiner of 7.0.0-dev7 does not exit.
+    elif is_tcb_refused(log.text):  # Before CCF 6.0.24, such a joiner does not exit.
         failures = failures.model_copy(update={"refused": RefusedAttestation.TCB})
     if (found := attested_in(log.text)) is None:
         return failures

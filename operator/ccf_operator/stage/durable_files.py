@@ -37,31 +37,21 @@ def make_directory(path: Path) -> None:
 
 def create_file(path: Path, content: bytes) -> None:
     """Create a file that must not exist. Raises FileExistsError, OSError."""
-    descriptor = _create(path)
-    try:
-        _write(descriptor, content)
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
+    write_pieces([content], path)
     sync_directory(path.parent)
 
 
 def copy_file(source: Path, target: Path) -> None:
     """Copy to a new file. The caller must sync its directory. Raises FileExistsError or OSError."""
     with source.open("rb") as reading:
-        copy_stream(reading, None, target)
-
-
-def copy_stream(source: Readable, size: int | None, target: Path) -> int:
-    """Copy `size` bytes, or all bytes if it is None, to a new file, and return the number copied.
-
-    The caller must sync the file's directory. Raises FileExistsError or OSError.
-    """
-    return write_pieces(_read_pieces(source, size), target)
+        write_pieces(_read_pieces(reading, None), target)
 
 
 def copy_stream_unsynced(source: Readable, size: int, target: Path, progress: Callable[[int], None]) -> int:
-    """Like `copy_stream`, but report the bytes written to `progress`. The caller must also sync the file."""
+    """Copy up to `size` bytes to a new file, and return the number copied. `progress` gets the bytes written so far.
+
+    The caller must sync the file and its directory. Raises FileExistsError or OSError.
+    """
     descriptor = _create(target)
     try:
         return _write_pieces(descriptor, _read_pieces(source, size), progress)

@@ -233,7 +233,9 @@ async def check_nodes(service: GovernedService) -> None:
 async def check_certificates(service: GovernedService) -> None:
     node_id = service.node.node.node_id
     iso_time = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - 3600))
-    await service.accept(actions.set_node_certificate_validity(node_id, iso_time, 11))
+    await service.accept(
+        action("set_node_certificate_validity", node_id=node_id, valid_from=iso_time, validity_period_days=11)
+    )
     assert validity_days((await service.get(f"service/nodes/{node_id}"))["certificate"]) == 11
     await service.accept(actions.set_all_nodes_certificate_validity(YESTERDAY), by=OPERATOR)
     assert validity_days((await service.get(f"service/nodes/{node_id}"))["certificate"]) == 365

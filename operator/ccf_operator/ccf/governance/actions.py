@@ -55,10 +55,6 @@ def remove_node(node_id: str) -> Action:
     return _action(ActionName.REMOVE_NODE, {"node_id": node_id})
 
 
-def set_node_certificate_validity(node_id: str, valid_from: str, validity_period_days: int | None = None) -> Action:
-    return _action("set_node_certificate_validity", {"node_id": node_id, **_validity(valid_from, validity_period_days)})
-
-
 def set_all_nodes_certificate_validity(valid_from: str, validity_period_days: int | None = None) -> Action:
     return _action(ActionName.SET_ALL_NODES_CERTIFICATE_VALIDITY, _validity(valid_from, validity_period_days))
 

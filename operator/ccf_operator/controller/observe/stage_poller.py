@@ -6,9 +6,8 @@ often anyway while such a container runs.
 
 import asyncio
 import json
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
-from typing import Protocol
 
 from ccf_operator.controller.observe.background_reader import BackgroundReader, Reading
 from ccf_operator.domain.observation import ReadProgress
@@ -23,13 +22,8 @@ AGAIN_SECONDS = 1.0
 
 _LIMIT = 4096
 
-
-class AskStage(Protocol):
-    """Queries a `stage` container, like `ask`."""
-
-    async def __call__(self, host: str, port: int) -> ReadProgress | None:
-        """Return the reported progress, or None if there is no valid response."""
-        ...
+AskStage = Callable[[str, int], Awaitable[ReadProgress | None]]
+"""Queries a `stage` container, like `ask`."""
 
 
 async def ask(host: str, port: int) -> ReadProgress | None:

@@ -48,7 +48,6 @@ class Testimony:
     node_id: str
     configurations: tuple[NodeIds, ...]
     primary: str | None
-    leads: bool
 
 
 class Deadlock(Enum):

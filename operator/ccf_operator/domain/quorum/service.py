@@ -15,7 +15,7 @@ from ccf_operator.api.service_status import Configuration, HighWaterMark, Servic
 from ccf_operator.api.spec import ServiceIdentity
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import Ack, ConsensusConfig, ConsensusDetails, NodeAnswers
-from ccf_operator.ccf.states import LeadershipState, MembershipState, ServiceState, StartupState
+from ccf_operator.ccf.states import MembershipState, ServiceState, StartupState
 from ccf_operator.ccf.versions.upgrades import updated_versions
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
@@ -73,7 +73,6 @@ class ServiceView:
                 node_id=a.node_id,
                 configurations=tuple(config.nodes for config in a.consensus.configs),
                 primary=a.consensus.primary_id,
-                leads=a.consensus.leadership == LeadershipState.LEADER,
             )
             for a in self.answers.values()
             if a.consensus is not None and a.node_id is not None and a.consensus.membership != MembershipState.RETIRED

@@ -2,7 +2,7 @@ from typing import Any
 
 from ccf_operator.ccf.governance.actions import (
     remove_node,
-    set_node_certificate_validity,
+    set_all_nodes_certificate_validity,
     transition_node_to_trusted,
     transition_service_to_open,
     trigger_snapshot,
@@ -24,13 +24,14 @@ def test_trust_proposals_with_different_validity_periods_are_not_equivalent() ->
 def test_proposals_with_different_nodes_or_actions_are_not_equivalent() -> None:
     assert not are_equivalent([remove_node("a")], [remove_node("b")])
     assert not are_equivalent([remove_node("a")], [remove_node("a"), remove_node("b")])
-    trusted, renewed = transition_node_to_trusted("a", "now"), set_node_certificate_validity("a", "now")
+    trusted = transition_node_to_trusted("a", "now")
+    renewed = {**trusted, "name": "set_node_certificate_validity"}
     assert not are_equivalent([trusted], [renewed])
 
 
 def test_renewals_with_different_validity_periods_are_not_equivalent() -> None:
     assert not are_equivalent(
-        [set_node_certificate_validity("a", "now", 30)], [set_node_certificate_validity("a", "now", 90)]
+        [set_all_nodes_certificate_validity("now", 30)], [set_all_nodes_certificate_validity("now", 90)]
     )
 
 

@@ -65,20 +65,20 @@ def test_pending_configuration_must_also_be_lost() -> None:
 
 
 def test_a_survivor_with_a_newer_living_configuration_vetoes() -> None:
-    survivor = Witness(C, (members(C, D, E),), None, False)
+    survivor = Witness(C, (members(C, D, E),), None)
     assert not is_loss_proven(members(A, B), survivor)
 
 
 def test_a_survivor_that_sees_a_living_primary_vetoes() -> None:
-    assert not is_loss_proven(members(A, B), Witness(C, (members(A, B, C),), D, False))
+    assert not is_loss_proven(members(A, B), Witness(C, (members(A, B, C),), D))
 
 
 def test_survivor_that_reports_a_terminated_primary_does_not_veto() -> None:
-    assert is_loss_proven(members(A, B), Witness(C, (members(A, B, C),), A, False))
+    assert is_loss_proven(members(A, B), Witness(C, (members(A, B, C),), A))
 
 
 def test_a_survivor_that_still_leads_a_lost_configuration_does_not_veto() -> None:
-    assert is_loss_proven(members(A, B), Witness(C, (members(A, B, C),), C, True))
+    assert is_loss_proven(members(A, B), Witness(C, (members(A, B, C),), C))
 
 
 def test_a_primary_needs_a_majority_that_agrees_in_the_same_view() -> None:

@@ -2,7 +2,7 @@
 # docs/get-started/requirements.md lists. `make check`, and `make demo` on an existing cluster, require neither Go nor root.
 SHELL := bash
 .DELETE_ON_ERROR:
-.PHONY: help check prerequisites lock audit test test-slow test-extended list-extended binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all e2e-ccf e2e-gitops bench bench-ledger bench-fresh-ledger bench-power-cut bench-lost-host bench-client-outage bench-plugin bench-used-volumes bench-reader bench-rollout bench-backup bench-archive bench-durability soak fuzz demo demo-clean demo-vm cluster cluster-down plugin release install-manifest crd docs docs-site clean
+.PHONY: help check prerequisites lock audit test test-slow test-extended list-extended binaries images lint types unit component simulation golden tooling contract integration e2e e2e-all e2e-ccf e2e-gitops bench bench-ledger bench-client-outage bench-reader bench-backup bench-archive bench-durability soak fuzz demo demo-clean demo-vm cluster cluster-down plugin release install-manifest crd docs docs-site clean
 
 # sudo removes Go's usual directories from the PATH. On Debian, a user's PATH lacks the system programs.
 export PATH := $(PATH):/usr/sbin:/sbin:/usr/local/go/bin:/snap/bin
@@ -187,30 +187,12 @@ bench: $(STAMP) ## Compare the recovery time of the operator, of member agents a
 bench-ledger: $(STAMP) ## Compare the recovery of a long ledger with snapshots, without them, and of an empty ledger. SIZE=1GB (default 100MB)
 	$(BIN)/python -m e2e.bench.long_ledger $(if $(SIZE),--size $(SIZE))
 
-bench-fresh-ledger: $(STAMP) ## Compare a recovery directly after a burst of writes with that of an empty ledger. SIZE=10GB (default 1GB)
-	$(BIN)/python -m e2e.bench.fresh_ledger $(if $(SIZE),--size $(SIZE))
-
-bench-power-cut: $(STAMP) ## Compare recoveries of empty and long ledgers after a power cut, on slow disks. Needs real CCF. SIZE=10GB FILES=20000 RUNS=3
-	$(BIN)/python -m e2e.bench.power_cut $(if $(SIZE),--size $(SIZE)) $(if $(FILES),--files $(FILES)) $(if $(RUNS),--runs $(RUNS))
-
-bench-lost-host: $(STAMP) ## Compare an ordinary recovery with one while a host stays down. RUNS=n repeats each (default 3)
-	$(BIN)/python -m e2e.bench.lost_host $(if $(RUNS),--runs $(RUNS))
-
 bench-client-outage: $(STAMP) ## Measure what the example client sees in rollouts, drains, crashes, hangs, power cuts and with a silent webhook. RUNS=3 EVENTS="drain majority-crash" WAIT=2m DISKS=zonal SMALL_HOSTS=1 EARLIER_OPERATOR=DIRECTORY
 	$(BIN)/python -m e2e.bench.client_outage $(if $(RUNS),--runs $(RUNS)) $(if $(WAIT),--wait $(WAIT)) $(if $(EVENTS),--events $(EVENTS)) \
 		$(if $(DISKS),--disks $(DISKS)) $(if $(SMALL_HOSTS),--small-hosts)
 
-bench-plugin: $(STAMP) ## Time the plugin's commands on a healthy network, and with one or two hosts off. EARLIER_PLUGIN=COMMAND adds another plugin
-	$(BIN)/python -m e2e.bench.plugin
-
-bench-used-volumes: $(STAMP) ## Compare recoveries of a long ledger with spare volumes and of new networks, with a lost host or a skipped primary. SIZE=1GB RUNS=3
-	$(BIN)/python -m e2e.bench.used_volumes $(if $(SIZE),--size $(SIZE)) $(if $(RUNS),--runs $(RUNS))
-
 bench-reader: $(STAMP) ## Compare the ledger reader with PyPI's ccf 7 and with the checkout in EARLIER_OPERATOR. Needs no cluster
 	PYTHONPATH=operator:tests $(BIN)/python -m integration.reader_speed
-
-bench-rollout: $(STAMP) ## Compare a rollout with a script that replaces nodes with member commands. SIZE=1GB (default: no ledger)
-	$(BIN)/python -m e2e.bench.rollout $(if $(SIZE),--size $(SIZE))
 
 bench-backup: $(STAMP) ## Measure commit latency during a backup, and compare a restore with rclone (must be installed). SIZE=1GB
 	$(BIN)/python -m e2e.bench.backup $(if $(SIZE),--size $(SIZE))

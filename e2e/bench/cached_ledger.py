@@ -70,10 +70,5 @@ def _save(network: Network, directory: Path) -> None:
     network.delete()
     for name in (LEDGER, SNAPSHOTS):
         shutil.copytree(generation / name, directory / name)
-    save_identities(directory, certificate, network.consortium)
-
-
-def save_identities(directory: Path, certificate: str, consortium: Consortium) -> None:
-    """Store the service certificate and the members next to a cached ledger."""
     (directory / _CERTIFICATE).write_text(certificate)
-    (directory / _MEMBERS).write_text(json.dumps([dataclasses.asdict(it) for it in consortium.members]))
+    (directory / _MEMBERS).write_text(json.dumps([dataclasses.asdict(it) for it in network.consortium.members]))

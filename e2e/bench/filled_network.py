@@ -76,9 +76,6 @@ def new_network(environment: Environment) -> Iterator[Network]:
 
 def open_with_ledger(network: Network, size: int, tx_count: int) -> None:
     """Open a network and write `size` bytes, with a snapshot every `tx_count` transactions."""
-    if not size:
-        network.open()
-        return
     network.spec["snapshots"] = {"txCount": tx_count}
     network.open()
     fill_ledger(network, size)

@@ -1,7 +1,5 @@
 """Limits the speed at which a control group uses a disk: with `io.max` in cgroup v2, and with `blkio` in v1."""
 
-import re
-
 from e2e.cluster import cgroups
 
 
@@ -40,15 +38,3 @@ def limit_write_requests(group: str, device: str, per_second: int) -> None:
         (directory / "io.max").write_text(f"{device} wiops={per_second}")
     else:
         (directory / "blkio.throttle.write_iops_device").write_text(f"{device} {per_second}")
-
-
-def bytes_read(group: str) -> int:
-    """Return how many bytes a group has read from the devices on which it is limited."""
-    if cgroups.is_unified():
-        limits, statistics, counter = "io.max", "io.stat", "rbytes="
-    else:
-        limits, statistics, counter = "blkio.throttle.read_bps_device", "blkio.throttle.io_service_bytes", "Read "
-    directory = cgroups.directory(group, "blkio")
-    devices = [line.split()[0] for line in (directory / limits).read_text().splitlines()]
-    counts = re.findall(rf"(\d+:\d+) {counter}(\d+)", (directory / statistics).read_text())
-    return sum(int(count) for device, count in counts if device in devices)

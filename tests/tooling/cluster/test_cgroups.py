@@ -33,13 +33,11 @@ def test_a_disabled_controller_is_named(offer):
     assert "controllers: memory." in prerequisites.control_groups()
 
 
-def test_a_disk_is_limited_in_both_directions_and_only_its_reads_are_counted(offer):
+def test_a_disk_is_limited_in_both_directions(offer):
     group = offer("io")[-1]
-    (group / "io.stat").write_text("254:0 rbytes=900 wbytes=1 rios=1\n7:2 \n7:3 rbytes=4096 wbytes=512 rios=1\n")
     assert disk_limits.are_available()
     disk_limits.limit("cluster/machine", "7:3", 1000)
     assert (group / "io.max").read_text() == "7:3 rbps=1000 wbps=1000"
-    assert disk_limits.bytes_read("cluster/machine") == 4096
 
 
 def test_write_requests_are_limited_without_naming_the_other_limits(offer):

@@ -95,22 +95,6 @@ def group() -> Iterator[str]:
     cgroups.remove(name)
 
 
-def test_limited_group_counts_what_its_descendants_read(tmp_path: Path, group: str) -> None:
-    if not disk_limits.are_available():
-        pytest.skip("the kernel cannot limit the speed of disks")
-    disk, size = Disk(tmp_path / "01"), 2**20
-    disk.create()
-    with mounted(disk) as process:
-        ledger = disk.root(process) / "ledger"
-        ledger.write_bytes(bytes(size))
-        disk_limits.limit(group, disk.device(), 10 * size)
-        enter = f"{cgroups.enter_command(f'{group}/pod')} && {disk_limits.share_command(group)}"
-        read = f"dd if={ledger} of=/dev/null bs=64k iflag=direct"
-        subprocess.run(["unshare", "--mount", "sh", "-c", f"{enter} && {read}"], check=True)
-
-        assert size <= disk_limits.bytes_read(group) < 2 * size
-
-
 def test_limit_on_write_requests_slows_down_a_synchronous_file(tmp_path: Path, group: str) -> None:
     if not disk_limits.are_available():
         pytest.skip("the kernel cannot limit the speed of disks")

@@ -42,7 +42,7 @@ def main() -> int:
     parser.add_argument("--no-footprint", action="store_true", help="do not measure the agents' memory and CPU")
     options = parser.parse_args()
     try:
-        environment = prepare(say)
+        environment = prepare(say, enforces_policies=True)
     except NotReady as problem:
         say(str(problem))
         return 2

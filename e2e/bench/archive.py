@@ -18,7 +18,7 @@ from pathlib import Path
 sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
 from e2e.bench import by_operator
-from e2e.bench.archive_lag import archive_lags
+from e2e.bench.archive_lag import archive_lags, open_report_port
 from e2e.bench.backup import describe_latencies
 from e2e.bench.filled_network import ENTRY, fill_ledger, main, new_network
 from e2e.bench.footprint import peak_memory_of_container
@@ -54,6 +54,7 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
         # The default delay of one second would hide the cost of the archive.
         first.spec["ledgerSignatures"] = {"delay": "100ms"}
         add_operator_member(first, environment)
+        open_report_port(east)
         second.consortium, second.client = first.consortium, first.client
         primary = first.open().interface(first.primary())
         with _in_background(partial(write_steadily, primary, ENTRIES_PER_SECOND, ENTRY)):

@@ -7,14 +7,24 @@ from collections.abc import Callable
 
 import httpx
 
-from ccf_operator.contract.archive import ArchiveReport
-from ccf_operator.model import names
+from ccf_operator.contract.archive import ArchiveReport, Task
+from ccf_operator.model import labels, names
 from e2e.bench.setup import STEP_TIMEOUT, node_client, url
 from e2e.harness.sites import Site
 from e2e.harness.tx_ids import tx_id
 
 POLL_INTERVAL = 0.1
 TIMEOUT = 30.0
+
+
+def open_report_port(site: Site) -> None:
+    """Let this computer read the archiver's report. The network's own NetworkPolicy admits only the operator."""
+    spec = {
+        "podSelector": {"matchLabels": {labels.ARCHIVE_TASK: Task.ARCHIVE.value}},
+        "ingress": [{"ports": [{"port": names.STAGE_PORT}]}],
+    }
+    kind = {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy"}
+    site.network.kubectl.apply(kind | {"metadata": {"name": "archiver-report"}, "spec": spec})
 
 
 def archive_lags(site: Site, is_over: Callable[[], bool]) -> list[float]:

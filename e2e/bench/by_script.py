@@ -80,7 +80,7 @@ class Script:
                 host = names.host(
                     self.winner.name, self._network.name, self._network.namespace, self._platform.cluster_domain
                 )
-                joiner.join_address = names.authority(host, names.CLIENT_PORT)
+                joiner.join_address = names.authority(host, names.JOIN_PORT)
             await self.create(gateway, self.joiners)
             # A joiner can report this state before it has replicated anything (CCF facts §8.8).
             await self._until(
@@ -93,12 +93,18 @@ class Script:
     def _plan(self, volume: VolumeRecord, command: Command) -> NodeRecord:
         number = self._status.counters.next_node
         self._status.counters.next_node += 1
+        survivor = self._status.node(self._setup.survivor)
+        assert survivor is not None
         record = NodeRecord(
             name=names.node_name(self._network.name, self._network.uid, number),
             volume=volume.name,
             generation=volume.next_generation,
             command=command,
             attempt=1,
+            join_port=names.JOIN_PORT,
+            closed_endpoints=survivor.closed_endpoints,
+            image_version=survivor.image_version,
+            snapshot_interval_ms=survivor.snapshot_interval_ms,
             service_certificate=self.certificate,
             planned_at=datetime.now(UTC),
         )

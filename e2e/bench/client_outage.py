@@ -158,4 +158,4 @@ if __name__ == "__main__":
     given = parser.parse_args()
     if given.small_hosts and given.disks != "zonal":
         parser.error("--small-hosts requires --disks zonal")
-    sys.exit(report(lambda environment: measure(environment, given), enforces_policies=True))
+    sys.exit(report(lambda environment: measure(environment, given)))

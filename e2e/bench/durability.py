@@ -106,7 +106,7 @@ def main() -> int:
     parser.add_argument("--bytes", type=int, default=500, help="of each value (default %(default)s)")
     parser.add_argument("--writes", type=int, default=200, help="a second on a slow disk (default %(default)s)")
     options = parser.parse_args()
-    return report(lambda it: measure(it, options.parts, options.bytes, options.writes), enforces_policies=True)
+    return report(lambda it: measure(it, options.parts, options.bytes, options.writes))
 
 
 if __name__ == "__main__":

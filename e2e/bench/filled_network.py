@@ -36,10 +36,10 @@ def main(measure: Callable[[Environment, int], Iterator[str]], default_size: str
     return report(lambda environment: measure(environment, size))
 
 
-def report(measure: Callable[[Environment], Iterator[str]], *, enforces_policies: bool = False) -> int:
+def report(measure: Callable[[Environment], Iterator[str]]) -> int:
     """Print the measurements. Return 0 on success, 1 if a run fails, and 2 if the cluster cannot be prepared."""
     try:
-        for line in measure(prepare(say, enforces_policies=enforces_policies)):
+        for line in measure(prepare(say, enforces_policies=True)):
             print(line, flush=True)
     except NotReady as problem:
         say(str(problem))

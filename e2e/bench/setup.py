@@ -88,20 +88,19 @@ class Setup:
 
 
 def node_client() -> httpx.AsyncClient:
-    """Return a client for the operator interfaces. It skips TLS verification, which a benchmark does not need."""
+    """Return a client for the nodes. It skips TLS verification, which a benchmark does not need."""
     context = ssl.create_default_context()
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     return httpx.AsyncClient(verify=context, trust_env=False, timeout=2.0)
 
 
 def url(node_address: str, path: str) -> str:
-    """Return the URL of a path on a node's operator interface."""
-    return f"https://{node_address}:{names.OPERATOR_PORT}{path}"
+    """Return the URL of a path on a node's client interface. The NetworkPolicy closes the other interfaces."""
+    return f"https://{node_address}:{names.CLIENT_PORT}{path}"
 
 
 async def _is_ready(http: httpx.AsyncClient, node_address: str) -> bool:
     try:
-        # An enforced NetworkPolicy closes the other ports to this computer.
-        return (await http.get(f"https://{node_address}:{names.CLIENT_PORT}/node/ready/app")).status_code == 204
+        return (await http.get(url(node_address, "/node/ready/app"))).status_code == 204
     except httpx.HTTPError:
         return False

@@ -4,7 +4,7 @@ import asyncio
 from unittest.mock import Mock, create_autospec
 
 from ccf_operator.kube.gateway import Gateway
-from ccf_operator.model import labels
+from ccf_operator.model import labels, names
 from e2e.bench.by_script import Script
 from e2e.bench.setup import Setup
 from support.releases.released import read
@@ -26,5 +26,8 @@ def test_script_creates_a_candidate_on_each_volume_of_a_running_network() -> Non
 
     pods = [call.args[0] for call in gateway.create.await_args_list if call.args[0]["kind"] == "Pod"]
     assert [pod["metadata"]["labels"][labels.ROLE] for pod in pods] == [labels.Role.CANDIDATE.value] * 3
+    for pod in pods:
+        ports = [port for container in pod["spec"]["containers"] for port in container.get("ports", ())]
+        assert {"name": "join", "containerPort": names.JOIN_PORT} in ports
     volumes = [volume for pod in pods for volume in pod["spec"]["volumes"] if "persistentVolumeClaim" in volume]
     assert {it["persistentVolumeClaim"]["claimName"] for it in volumes} == {node["volume"] for node in status["nodes"]}

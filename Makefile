@@ -184,8 +184,8 @@ e2e-gitops: $(STAMP) ## Build Flux and Argo CD, and run the example repositories
 bench: $(STAMP) ## Compare the recovery time of the operator, of member agents and of a script that makes no decisions. RUNS=n repeats each (default 5)
 	$(BIN)/python -m e2e.bench $(if $(RUNS),--runs $(RUNS))
 
-bench-ledger: $(STAMP) ## Compare the recovery of a long ledger with snapshots, without them, and of an empty ledger. SIZE=1GB (default 100MB)
-	$(BIN)/python -m e2e.bench.long_ledger $(if $(SIZE),--size $(SIZE))
+bench-ledger: $(STAMP) ## Compare the recovery of a long ledger with snapshots, without them, and of an empty ledger. SIZE=1GB (default 100MB) RUNS=3
+	$(BIN)/python -m e2e.bench.long_ledger $(if $(SIZE),--size $(SIZE)) $(if $(RUNS),--runs $(RUNS))
 
 bench-client-outage: $(STAMP) ## Measure what the example client sees in rollouts, drains, crashes, hangs, power cuts and with a silent webhook. RUNS=3 EVENTS="drain majority-crash" WAIT=2m DISKS=zonal SMALL_HOSTS=1 EARLIER_OPERATOR=DIRECTORY
 	$(BIN)/python -m e2e.bench.client_outage $(if $(RUNS),--runs $(RUNS)) $(if $(WAIT),--wait $(WAIT)) $(if $(EVENTS),--events $(EVENTS)) \
@@ -194,10 +194,10 @@ bench-client-outage: $(STAMP) ## Measure what the example client sees in rollout
 bench-reader: $(STAMP) ## Compare the ledger reader with PyPI's ccf 7 and with the checkout in EARLIER_OPERATOR. Needs no cluster
 	PYTHONPATH=operator:tests $(BIN)/python -m integration.reader_speed
 
-bench-backup: $(STAMP) ## Measure commit latency during a backup, and compare a restore with rclone (must be installed). SIZE=1GB
-	$(BIN)/python -m e2e.bench.backup $(if $(SIZE),--size $(SIZE))
+bench-backup: $(STAMP) ## Measure commit latency during a backup, and time a restore. SIZE=1GB RUNS=3
+	$(BIN)/python -m e2e.bench.backup $(if $(SIZE),--size $(SIZE)) $(if $(RUNS),--runs $(RUNS))
 
-bench-archive: $(STAMP) ## Measure an archive's lag and costs, and compare a failover with the recovery of an empty ledger. SIZE=1GB
+bench-archive: $(STAMP) ## Measure an archive's lag and costs, and time a failover. SIZE=1GB
 	$(BIN)/python -m e2e.bench.archive $(if $(SIZE),--size $(SIZE))
 
 bench-durability: $(STAMP) ## Compare the values of spec.storage.durability, and time bursts. PARTS, BYTES and WRITES select the parts, the value size and the disk speed. Installs h2load

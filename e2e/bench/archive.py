@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
+from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
@@ -20,9 +21,8 @@ sys.path.append(str(Path(__file__).parents[2] / "tests"))
 from e2e.bench import by_operator
 from e2e.bench.archive_lag import archive_lags, open_report_port
 from e2e.bench.backup import describe_latencies
-from e2e.bench.filled_network import ENTRY, fill_ledger, main, new_network
+from e2e.bench.filled_network import ENTRY, fill_ledger, new_network, report, size_parser
 from e2e.bench.footprint import peak_memory_of_container
-from e2e.bench.long_ledger import recover_empty_ledgers
 from e2e.bench.milestones import Milestone
 from e2e.bench.recorder import Recorder
 from e2e.bench.setup import STEP_TIMEOUT, Setup
@@ -34,15 +34,23 @@ from e2e.harness.sites import ARCHIVE_CONTAINER, Site
 from e2e.harness.waiting import eventually
 
 ENTRIES_PER_SECOND = 5
-LATENCY_SECONDS, BUSY_SECONDS, IDLE_SECONDS = 20, 100, 50
-SETTLING_SECONDS = 130
-"""The last snapshot can follow the last write by a minute. The archiver then stores it, and deletes old segments."""
-DECISION_SECONDS = 30
-"""The time from fencing to the decision. An earlier decision waits to see whether the fenced site still serves."""
 DAY = 86_400
 
 
-def measure(environment: Environment, size: int) -> Iterator[str]:
+@dataclass(frozen=True)
+class Periods:
+    """The length of each period of the benchmark, in seconds."""
+
+    latency: int = 20
+    busy: int = 100
+    settling: int = 130
+    """The last snapshot can follow the last write by a minute. The archiver then stores it and deletes old segments."""
+    idle: int = 50
+    decision: int = 30
+    """From fencing to the decision. An earlier decision waits to see whether the fenced site still serves."""
+
+
+def measure(environment: Environment, size: int, periods: Periods) -> Iterator[str]:
     """Archive a network under steady writes. Then write `size` bytes, let it idle, and promote its standby."""
     with (
         tempfile.TemporaryDirectory() as scratch,
@@ -58,25 +66,22 @@ def measure(environment: Environment, size: int) -> Iterator[str]:
         second.consortium, second.client = first.consortium, first.client
         primary = first.open().interface(first.primary())
         with _in_background(partial(write_steadily, primary, ENTRIES_PER_SECOND, ENTRY)):
-            yield from _compare_latency(east)
+            yield from _compare_latency(east, periods.latency)
             west.stand_by()
             west.wait_until_caught_up(east)
             with _in_background(partial(archive_lags, east)) as lags:
-                yield from _count_requests("steady writes", BUSY_SECONDS, east, west)
+                yield from _count_requests("steady writes", periods.busy, east, west)
         yield f"lag under steady writes (aim for the 99th centile: 5000 ms): {describe_latencies(lags.result())}"
         yield f"peak memory under steady writes: {_peak_memory(east, west)}"
         with _in_background(partial(archive_lags, east)) as lags:
             fill_ledger(first, size)
         yield f"lag at full speed: {describe_latencies(lags.result())}"
         west.wait_until_caught_up(east, STEP_TIMEOUT)
-        time.sleep(SETTLING_SECONDS)
-        yield from _count_requests("idle", IDLE_SECONDS, east, west)
+        time.sleep(periods.settling)
+        yield from _count_requests("idle", periods.idle, east, west)
         yield f"peak memory at full speed (aim for the archiver: 100 MB): {_peak_memory(east, west)}"
-        took = _fail_over(east, west)
+        took = _fail_over(east, west, periods.decision)
         yield "seconds after the failover: " + ", ".join(f"{it.value} {took[it]:.1f}" for it in Milestone if it in took)
-    empty, summary = recover_empty_ledgers(environment)
-    yield summary
-    yield f"promotion: {took[Milestone.OPEN] / empty.took[Milestone.OPEN]:.2f} of the empty recovery (aim: 1.5)"
 
 
 @contextmanager
@@ -92,12 +97,12 @@ def _in_background[T](work: Callable[[Callable[[], bool]], T]) -> Iterator[Futur
     future.result()
 
 
-def _compare_latency(site: Site) -> Iterator[str]:
+def _compare_latency(site: Site, seconds: int) -> Iterator[str]:
     """Alternate between no archive and an archive. The archive exists afterwards."""
     bank = site.network
 
     def sample() -> list[float]:
-        until = time.monotonic() + LATENCY_SECONDS
+        until = time.monotonic() + seconds
         return commit_latencies(bank.interface(bank.primary()), lambda: time.monotonic() > until)
 
     without, archived = [], []
@@ -131,12 +136,12 @@ def _peak_memory(active: Site, standby: Site) -> str:
     return f"archiver {megabytes(active, 'archive'):.0f} MB, follower {megabytes(standby, 'follow'):.0f} MB"
 
 
-def _fail_over(old: Site, new: Site) -> dict[Milestone, float]:
+def _fail_over(old: Site, new: Site, decision_seconds: int) -> dict[Milestone, float]:
     """Delete the active network, and return the seconds from the creation of the decision to each milestone."""
     old.network.delete()
     new.bucket.allow(new.name, WRITE)
     os.sync()
-    time.sleep(DECISION_SECONDS)
+    time.sleep(decision_seconds)
     bank = new.network
     with Recorder(bank.kubectl) as recorder:
         setup = Setup(bank, recorder, bank.object(), killed=(), survivor="")
@@ -147,4 +152,5 @@ def _fail_over(old: Site, new: Site) -> dict[Milestone, float]:
 
 
 if __name__ == "__main__":
-    sys.exit(main(measure, "100MB"))
+    given = size_parser(__doc__).parse_args()
+    sys.exit(report(lambda environment: measure(environment, given.size, Periods())))

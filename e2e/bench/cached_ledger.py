@@ -6,7 +6,6 @@ import re
 import shutil
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
 
 from ccf_operator.contract.layout import LEDGER, SNAPSHOTS
 from e2e.bench.__main__ import say
@@ -47,14 +46,9 @@ def open_by_adoption(network: Network, cached: Path, directories: Sequence[str])
     given = {volume: [cached / name for name in directories] for volume in network.volumes()}
     import_onto_volumes(network, given, (cached / _CERTIFICATE).read_text())
     network.create()
-    network.decide("Adopt", _adoption_token(network.wait_for("adoption is offered", _adoption_token, READ_TIMEOUT)))
+    network.adopt(READ_TIMEOUT)
     network.approve_if_required(READ_TIMEOUT)
     network.let_members_recover(within=READ_TIMEOUT)
-
-
-def _adoption_token(status: dict[str, Any]) -> str:
-    """Return the adoption token, or an empty string. Earlier operators store it in `found`."""
-    return str((status.get("orphanedVolumes") or status.get("found") or {}).get("token", ""))
 
 
 def _save(network: Network, directory: Path) -> None:

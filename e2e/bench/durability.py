@@ -24,10 +24,18 @@ from e2e.harness.network import Network
 MODES = ("None", "Periodic", "Synchronous")
 WITH_LIMITS_OF_CCF = "Synchronous with CCF's limits"
 PARTS = ("throughput", "bursts", "refusals", "long-burst")
-ROUNDS, ROUND_SECONDS = 5, 10
 
 
-def measure(environment: Environment, parts: Sequence[str], size: int, writes: int) -> Iterator[str]:
+def measure(
+    environment: Environment,
+    parts: Sequence[str],
+    size: int,
+    writes: int,
+    *,
+    rounds: int = 5,
+    round_seconds: int = 10,
+    burst_seconds: int = 30,
+) -> Iterator[str]:
     """Run the parts with values of `size` bytes. A slow disk accepts `writes` write requests a second."""
     faults = environment.setting.faults
     if not isinstance(faults, LocalCluster) or not disk_limits.are_available():
@@ -36,14 +44,14 @@ def measure(environment: Environment, parts: Sequence[str], size: int, writes: i
         debian.ensure_packages(h2load.PACKAGE_OF)
     except ClusterError as problem:
         raise NotReady(str(problem)) from problem
-    flood = Load(size, ROUND_SECONDS)
+    flood = Load(size, round_seconds)
     if "throughput" in parts:
         with _networks(environment, (*MODES, WITH_LIMITS_OF_CCF)) as networks:
-            rates = _rounds(networks, flood)
+            rates = _rounds(networks, flood, rounds)
             yield from _compare(rates, "unlimited disks", baseline=WITH_LIMITS_OF_CCF)
             # A flood also measures what refusals cost, because h2load sends the next request at once.
-            paced = Load(size, ROUND_SECONDS, statistics.median(rates[WITH_LIMITS_OF_CCF]))
-            rates = _rounds({kind: networks[kind] for kind in ("Synchronous", WITH_LIMITS_OF_CCF)}, paced)
+            paced = Load(size, round_seconds, statistics.median(rates[WITH_LIMITS_OF_CCF]))
+            rates = _rounds({kind: networks[kind] for kind in ("Synchronous", WITH_LIMITS_OF_CCF)}, paced, rounds)
             yield from _compare(rates, "unlimited disks, paced at the peak", baseline=WITH_LIMITS_OF_CCF)
             periodic = networks["Periodic"]
             peak = max(peak_memory_of_container(periodic, node, "sync") for node in periodic.serving())
@@ -51,9 +59,9 @@ def measure(environment: Environment, parts: Sequence[str], size: int, writes: i
     with slow_disks(faults, writes):
         if "throughput" in parts:
             with _networks(environment, MODES) as networks:
-                yield from _compare(_rounds(networks, flood), f"{writes} writes a second", baseline="None")
+                yield from _compare(_rounds(networks, flood, rounds), f"{writes} writes a second", baseline="None")
         if "bursts" in parts:
-            yield from overload.measure_bursts(environment, size, writes)
+            yield from overload.measure_bursts(environment, size, writes, burst_seconds)
         if "refusals" in parts:
             yield from overload.measure_refusals(environment, size)
         if "long-burst" in parts:
@@ -79,11 +87,11 @@ def _networks(environment: Environment, kinds: Sequence[str]) -> Iterator[dict[s
         yield networks
 
 
-def _rounds(networks: Mapping[str, Network], load: Load) -> dict[str, list[float]]:
+def _rounds(networks: Mapping[str, Network], load: Load, rounds: int) -> dict[str, list[float]]:
     """Return each network's committed entries per second in each round. The order rotates."""
     kinds = list(networks)
     rates: dict[str, list[float]] = {kind: [] for kind in kinds}
-    for number in range(ROUNDS):
+    for number in range(rounds):
         first = number % len(kinds)
         for kind in kinds[first:] + kinds[:first]:
             rates[kind].append(overload.send(networks[kind], load).throughput)

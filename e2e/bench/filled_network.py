@@ -28,12 +28,11 @@ READ_TIMEOUT = 1800
 """Seconds to wait for a step that reads all of three long ledgers."""
 
 
-def main(measure: Callable[[Environment, int], Iterator[str]], default_size: str) -> int:
-    """Run a benchmark whose only option is `--size`, and return its exit code."""
-    parser = argparse.ArgumentParser(description=measure.__doc__)
-    parser.add_argument("--size", type=parse_size, default=default_size, help="of the ledger (default %(default)s)")
-    size = parser.parse_args().size
-    return report(lambda environment: measure(environment, size))
+def size_parser(description: str | None) -> argparse.ArgumentParser:
+    """Return a parser with the option `--size`."""
+    parser = argparse.ArgumentParser(description=description)
+    parser.add_argument("--size", type=parse_size, default="100MB", help="of the ledger (default %(default)s)")
+    return parser
 
 
 def report(measure: Callable[[Environment], Iterator[str]]) -> int:
@@ -79,7 +78,8 @@ def open_with_ledger(network: Network, size: int, tx_count: int) -> None:
     network.spec["snapshots"] = {"txCount": tx_count}
     network.open()
     fill_ledger(network, size)
-    _wait_until_scrubbed(network, 0.05 * _written(network), _has_snapshots_within(network, 2 * tx_count))
+    unread = max(OPEN_CHUNK, 0.05 * _written(network))
+    _wait_until_scrubbed(network, unread, _has_snapshots_within(network, 2 * tx_count))
 
 
 def tail_of(size: int) -> int:

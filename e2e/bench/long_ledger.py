@@ -1,8 +1,6 @@
-"""`python -m e2e.bench.long_ledger [--size 1GB]`: measure how the size of the ledger affects a recovery.
+"""`python -m e2e.bench.long_ledger [--size 1GB] [--runs N]`: measure how the ledger's size affects a recovery.
 
-It recovers an empty ledger, a long ledger from snapshots five times in a row, and a long ledger without snapshots. For
-the last case, `EARLIER_OPERATOR` can name the checkout of an operator that does not support snapshots.
-
+It recovers an empty ledger, a long ledger from snapshots several times in a row, and a long ledger without snapshots.
 It inspects volumes and processes directly, so it needs the local test cluster.
 """
 
@@ -18,12 +16,12 @@ sys.path.append(str(Path(__file__).parents[2] / "tests"))
 from ccf_operator.contract.layout import LEDGER, SNAPSHOTS
 from e2e.bench import by_operator
 from e2e.bench.cached_ledger import cached_ledger, open_by_adoption
-from e2e.bench.earlier_operator import EARLIER, earlier_operator
 from e2e.bench.filled_network import (
     NO_SNAPSHOTS,
     fill_ledger,
-    main,
     new_network,
+    report,
+    size_parser,
     tail_of,
     write_tail_after_snapshot,
 )
@@ -33,9 +31,6 @@ from e2e.bench.setup import Setup
 from e2e.harness.environment import Environment
 from e2e.harness.network import Network
 
-EMPTY_RUNS = 3
-IN_A_ROW = 5
-"""The number of recoveries of the long ledger. Only the first is compared with the other cases."""
 ADOPTIONS = 1
 """The number of recoveries before the first measured one."""
 
@@ -53,47 +48,34 @@ class Result:
     """The peak memory of the winner's process."""
 
 
-def measure(environment: Environment, size: int) -> Iterator[str]:
+def measure(environment: Environment, size: int, runs: int) -> Iterator[str]:
     """Measure the time from the loss of quorum until the service is open, with a ledger of `size` bytes."""
-    empty, summary = recover_empty_ledgers(environment)
-    yield summary
+    empty = sorted((_recover_empty_ledger(environment) for _ in range(runs)), key=lambda it: it.took[Milestone.OPEN])
+    yield f"empty, the median of {_seconds_until_open(empty)}: {_describe(empty[runs // 2])}"
     tail = tail_of(size)
     cached = cached_ledger(environment, size - tail)
     with new_network(environment) as network:
         open_by_adoption(network, cached, (LEDGER, SNAPSHOTS))
         write_tail_after_snapshot(network, tail)
-        long = timed_recovery(network)
-        yield f"with snapshots: {describe(long)}"
-        later = _recover_again(network)
+        long = _timed_recovery(network)
+        yield f"with snapshots: {_describe(long)}"
+        if later := _recover_again(network, runs):
+            yield f"the next recoveries, with almost nothing after the last snapshot: {_seconds_until_open(later)}"
         held = max(_used(network, claim) for claim in network.volumes())
-    yield f"the recoveries right after it, with next to nothing after the last snapshot: {_seconds_until_open(later)}"
-    yield f"the fullest volume after {IN_A_ROW} recoveries: {held / long.ledger:.2f} of the ledger (aim: 1.3)"
-    with earlier_operator(environment), new_network(environment) as network:
+    yield f"the fullest volume afterwards: {held / long.ledger:.2f} of the ledger"
+    with new_network(environment) as network:
         _open_without_snapshots(network, cached, tail)
-        baseline = timed_recovery(network)
-    yield f"{'the earlier build' if EARLIER else 'without snapshots'}: {describe(baseline)}"
-    took = long.took[Milestone.OPEN]
-    compared = "the earlier build (aim for 1 GB: 0.30)" if EARLIER else "this build without snapshots (no aim)"
-    yield f"loss to open: {took / baseline.took[Milestone.OPEN]:.2f} of that of {compared}"
-    yield f"loss to open: {took / empty.took[Milestone.OPEN]:.2f} of that of the empty ledger (aim: 1.5)"
-    yield f"written to a joiner's volume: {long.written / long.ledger:.2f} of the ledger (aim: 0.1)"
-    yield f"peak memory of the winner: {long.memory / long.ledger:.2f} of the ledger (aim: 0.4, or 300 MB)"
+        yield f"without snapshots: {_describe(_timed_recovery(network))}"
 
 
-def recover_empty_ledgers(environment: Environment) -> tuple[Result, str]:
-    """Recover several almost empty ledgers. Return the median result, and a line that describes it."""
-    results = []
-    for _ in range(EMPTY_RUNS):
-        with new_network(environment) as network:
-            network.open().write(5)
-            results.append(timed_recovery(network))
-    median = sorted(results, key=lambda found: found.took[Milestone.OPEN])[EMPTY_RUNS // 2]
-    return median, f"empty, the median of {_seconds_until_open(results)}: {describe(median)}"
+def _recover_empty_ledger(environment: Environment) -> Result:
+    with new_network(environment) as network:
+        network.open().write(5)
+        return _timed_recovery(network)
 
 
 def _open_without_snapshots(network: Network, cached: Path, tail: int) -> None:
-    if not EARLIER:
-        network.spec["snapshots"] = {"txCount": NO_SNAPSHOTS}
+    network.spec["snapshots"] = {"txCount": NO_SNAPSHOTS}
     open_by_adoption(network, cached, (LEDGER,))
     fill_ledger(network, tail)
     for volume in network.volumes():  # The winner always creates a snapshot when its service opens.
@@ -101,14 +83,14 @@ def _open_without_snapshots(network: Network, cached: Path, tail: int) -> None:
             path.unlink()
 
 
-def _recover_again(network: Network) -> list[Result]:
+def _recover_again(network: Network, runs: int) -> list[Result]:
     """Run the remaining recoveries. Wait until all nodes serve before and after each."""
     results = []
-    for done in range(1, IN_A_ROW):
+    for done in range(1, runs):
         network.let_members_recover(ADOPTIONS + done, within=300)
         network.write(5)
-        results.append(timed_recovery(network))
-    network.let_members_recover(ADOPTIONS + IN_A_ROW, within=300)
+        results.append(_timed_recovery(network))
+    network.let_members_recover(ADOPTIONS + runs, within=300)
     return results
 
 
@@ -116,7 +98,7 @@ def _seconds_until_open(results: Sequence[Result]) -> str:
     return ", ".join(f"{found.took[Milestone.OPEN]:.1f}" for found in results) + " s until open"
 
 
-def describe(found: Result) -> str:
+def _describe(found: Result) -> str:
     """Return one line with the sizes and the milestones of a recovery."""
     steps = ", ".join(
         f"{milestone.value} {found.took[milestone]:.1f}" for milestone in Milestone if milestone in found.took
@@ -127,7 +109,7 @@ def describe(found: Result) -> str:
     )
 
 
-def timed_recovery(network: Network) -> Result:
+def _timed_recovery(network: Network) -> Result:
     """Kill a majority of the nodes, and measure the recovery."""
     os.sync()  # Otherwise, the recovery waits for the ledger to be flushed to disk.
     primary = network.primary()
@@ -174,4 +156,7 @@ def _peak_memory(pod: str) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main(measure, "100MB"))
+    parser = size_parser(__doc__)
+    parser.add_argument("--runs", type=int, choices=range(1, 10), default=3, help="recoveries of each ledger")
+    given = parser.parse_args()
+    sys.exit(report(lambda environment: measure(environment, given.size, given.runs)))

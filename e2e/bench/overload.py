@@ -25,14 +25,14 @@ from e2e.harness.network import Network
 from e2e.harness.recommended_setup import operator_member_objects, recommended_network
 
 LIMITS_OF_CCF = {"consensus": {"maxUncommittedTxCount": 10_000}, "memory": {"circuitSize": "16MB"}}
-BURST_RATE, BURST_SECONDS, LONG_BURST_SECONDS = 3000, 30, 300
+BURST_RATE, LONG_BURST_SECONDS = 3000, 300
 LARGE, HUGE = 20_000, 1_000_000
 """Bytes of a value."""
 
 
-def measure_bursts(environment: Environment, size: int, writes: int) -> Iterator[str]:
+def measure_bursts(environment: Environment, size: int, writes: int, seconds: int) -> Iterator[str]:
     """Time bursts of values with `size` bytes, within `slow_disks`."""
-    load = Load(size, BURST_SECONDS, BURST_RATE)
+    load = Load(size, seconds, BURST_RATE)
     for label, limits in (("the operator's limits", {}), ("CCF's limits", LIMITS_OF_CCF)):
         say(f"bursts with {label}")
         with _recommended(environment, limits) as network:
@@ -44,15 +44,15 @@ def measure_bursts(environment: Environment, size: int, writes: int) -> Iterator
             yield f"{label}, slow backups and a killed primary: no commit for {gap:.1f} s"
         limit_writes(writes)
         with _recommended(environment, limits) as network:
-            yield f"{label}, slow backups and values of {LARGE} bytes: {_memory_of_primary(network, writes)}"
+            yield f"{label}, slow backups and values of {LARGE} bytes: {_memory_of_primary(network, writes, seconds)}"
         limit_writes(writes)
 
 
-def _memory_of_primary(network: Network, writes: int) -> str:
+def _memory_of_primary(network: Network, writes: int, seconds: int) -> str:
     """No commit is timed, because a backup at its limit drops heartbeats, and an election would end that client."""
     primary, view = network.primary(), _view(network)
     limit_writes(writes, except_on=network.machine_of(primary))
-    load = Load(LARGE, BURST_SECONDS, BURST_RATE)
+    load = Load(LARGE, seconds, BURST_RATE)
     _with_nodes(network, lambda node, _backups: burst.start(node, load))
     memory = peak_memory_of_container(network, primary, "ccf")
     return f"the primary needs {memory / 2**20:.0f} MiB, and the view went from {view} to {_view(network)}"

@@ -234,7 +234,6 @@ class Network:
             within=within,
         )
         if status.get("reason") == "ApprovalRequired":
-            # By token: benchmarks also call this on earlier operators, which have no `requiredAction`.
             eventually("the approval is applied", self._approve_by_token, within=30)
 
     def _approve_by_token(self) -> bool:

@@ -24,7 +24,6 @@ BUCKET, LOCKED = "backups", "locked"
 """The bucket that always exists, and the one that `make_locked_bucket` creates."""
 KEY, SECRET = "a-key", "a-secret-that-nobody-sees"
 KEYS = {"AWS_ACCESS_KEY_ID": KEY, "AWS_SECRET_ACCESS_KEY": SECRET}
-_AUTHORITY = "authority.pem"
 
 
 @contextmanager
@@ -68,7 +67,6 @@ class PrivateStore:
 def serving_private_bucket(directory: Path, host: str = "127.0.0.1") -> Iterator[PrivateStore]:
     """Like `serving_bucket`, but with TLS."""
     authority, options = authority_and_certificate(directory, host)
-    (directory / _AUTHORITY).write_text(authority)
     with serving_bucket(directory, *options, host=host) as endpoint:
         yield PrivateStore(endpoint, directory, authority, tuple(options))
 
@@ -85,14 +83,6 @@ def administer(endpoint: str, *words: str) -> None:
     command.append("--allow-insecure")  # the server's CA is private
     done = subprocess.run([*command, *words], capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
-
-
-def rclone_configuration(store: PrivateStore) -> dict[str, str]:
-    """Return the environment variables that configure the server as rclone's remote `bucket:`."""
-    settings = {"TYPE": "s3", "PROVIDER": "Other", "ENDPOINT": store.endpoint}
-    settings |= {"ACCESS_KEY_ID": KEY, "SECRET_ACCESS_KEY": SECRET, "FORCE_PATH_STYLE": "true"}
-    remote = {f"RCLONE_CONFIG_BUCKET_{name}": value for name, value in settings.items()}
-    return remote | {"RCLONE_CA_CERT": str(store.directory / _AUTHORITY)}
 
 
 def authority_and_certificate(directory: Path, host: str) -> tuple[str, list[str]]:

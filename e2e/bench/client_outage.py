@@ -16,9 +16,11 @@ from pathlib import Path
 sys.path.append(str(Path(__file__).parents[2] / "tests"))
 
 from ccf_operator.api.pod_settings import Spread
+from ccf_operator.contract.layout import LEDGER
 from e2e.bench import timeline
 from e2e.bench.earlier_operator import alternating_runs, earlier_operator
 from e2e.bench.filled_network import new_network, report
+from e2e.bench.outage_steps import describe_steps
 from e2e.bench.recorder import KINDS, Recorder
 from e2e.cluster.layout import CLOUD_SHAPE, SMALL_CLOUD_SHAPE
 from e2e.harness import client_events
@@ -29,7 +31,7 @@ from e2e.harness.example_clients import Application, Connections, running_applic
 from e2e.harness.network import Network, Setting
 from e2e.harness.recommended_setup import open_recommended
 from e2e.harness.running_agents import documented_settings, running_agents
-from e2e.harness.waiting import NeverHappened
+from e2e.harness.waiting import NeverHappened, eventually
 
 # The recoveries come last, because the primary of a recovered service cannot hand over. The silent webhook is the
 # last of them, because an earlier operator may not recover from it.
@@ -46,6 +48,8 @@ EVENTS = {
 }
 QUIET_WRITES = range(40, 60)
 """How many writes commit before an event. The network becomes idle, and the event meets the polls at a random phase."""
+GROWTH_WRITES = 40
+"""How many writes of one client commit while the growth of the ledger is measured."""
 
 
 def measure(environment: Environment, options: argparse.Namespace) -> Iterator[str]:
@@ -62,10 +66,16 @@ def _hosts(environment: Environment, options: argparse.Namespace) -> AbstractCon
 
 
 def _open(setting: Setting, options: argparse.Namespace) -> Network:
+    changes = {"ledgerSignatures": {"delay": options.delay}} if options.delay else {}
     if options.disks == "local":
-        return open_recommended(setting)
-    disks = setting.faults.zonal_disks()
-    return open_recommended(setting, storage_class=disks, host_spread=Spread.REQUIRED, has_requests=options.small_hosts)
+        return open_recommended(setting, changes=changes)
+    return open_recommended(
+        setting,
+        storage_class=setting.faults.zonal_disks(),
+        host_spread=Spread.REQUIRED,
+        has_requests=options.small_hosts,
+        changes=changes,
+    )
 
 
 def _measure_runs(environment: Environment, options: argparse.Namespace) -> Iterator[str]:
@@ -91,6 +101,8 @@ def _measure_run(environment: Environment, options: argparse.Namespace, title: s
         applications = [stack.enter_context(running_application(network, one)) for one in Connections]
         watched = (*KINDS, "endpointslices") if options.timeline else ()
         recorder = stack.enter_context(Recorder(network.kubectl, watched))
+        if options.disks == "local":  # Only those volumes have a directory on this computer.
+            yield f"{title}: the ledger grows by {_ledger_growth(network, applications[0]):.0f} bytes a second"
         for event in options.events:
             yield f"{title}, {event}:"
             _wait_until_quiet(network, applications[0])
@@ -110,18 +122,35 @@ def _measure_run(environment: Environment, options: argparse.Namespace, title: s
 
 
 def _measure_event(network: Network, applications: Sequence[Application], event: str) -> Iterator[str]:
-    began = time.time()
+    recoveries, began = network.status()["recoveries"], time.time()
     notes = EVENTS[event](network)
     ended = time.time()
     for application in applications:
         application.wait_for_commits(8, sent_after=ended, within=120)
+    status = network.status()
     for application in applications:
         yield (
             f"  {application.connections} connections: longest gap {application.longest_gap(began):.1f} s, "
             f"failed {_tally(application.failures(began))}, rolled back {_tally(application.uncommitted(began))}"
         )
+        if status["recoveries"] > recoveries:
+            commits = application.commits_around_longest_gap(began)
+            yield f"    steps: {describe_steps(status['history'][0]['timeline'], *commits)}"
     if notes:
         yield "  " + ", ".join(f"{what} {seconds:.1f} s" for what, seconds in notes.items())
+
+
+def _ledger_growth(network: Network, application: Application) -> float:
+    """Return the bytes a second that the primary's ledger grows by while the clients write."""
+    volume = network.setting.faults.volume_path(network.kubectl, network.volume_of(network.primary()))
+
+    def size() -> int:
+        return sum(file.stat().st_size for file in volume.glob(f"gen-*/{LEDGER}/ledger_*"))
+
+    # CCF can rename a file during the listing.
+    before, began = eventually("the ledger is listed", size, within=5), time.monotonic()
+    application.wait_for_commits(GROWTH_WRITES, sent_after=time.time())
+    return (eventually("the ledger is listed", size, within=5) - before) / (time.monotonic() - began)
 
 
 def _timeline(recorder: Recorder, agents: Sequence[Agent], applications: Sequence[Application], zero: float) -> str:
@@ -147,15 +176,22 @@ def _wait_until_quiet(network: Network, application: Application) -> None:
         application.wait_for_commits(random.choice(QUIET_WRITES), sent_after=time.time())
 
 
-if __name__ == "__main__":
+def parse_options(arguments: Sequence[str]) -> argparse.Namespace:
+    """Return the options of the command line, or exit if they are invalid."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--runs", type=int, choices=range(1, 10), default=3, help="networks for each operator")
     parser.add_argument("--events", nargs="+", choices=EVENTS, default=list(EVENTS), help="in the order to run them")
     parser.add_argument("--wait", help="the agents' oldServiceDownFor, such as 2m (default: the manual's)")
+    parser.add_argument("--delay", help="spec.ledgerSignatures.delay, such as 200ms (default: the API's)")
     parser.add_argument("--disks", choices=("local", "zonal"), default="local", help="zonal disks come with six hosts")
     parser.add_argument("--small-hosts", action="store_true", help="use init's requests, on hosts that fit one node")
     parser.add_argument("--timeline", action="store_true", help="list what happened during each event, in order")
-    given = parser.parse_args()
+    given = parser.parse_args(arguments)
     if given.small_hosts and given.disks != "zonal":
         parser.error("--small-hosts requires --disks zonal")
-    sys.exit(report(lambda environment: measure(environment, given)))
+    return given
+
+
+if __name__ == "__main__":
+    chosen = parse_options(sys.argv[1:])
+    sys.exit(report(lambda environment: measure(environment, chosen)))

@@ -2,7 +2,6 @@
 
 import time
 from collections.abc import Callable
-from datetime import datetime
 from typing import Any
 
 from e2e.harness.network import Network
@@ -92,12 +91,9 @@ def _hang(network: Network, node: str) -> Notes:
 
 def _recover(network: Network, fault: Callable[[], None]) -> Notes:
     recoveries = network.status()["recoveries"]
-    began = time.time()
     fault()
-    status = network.wait_for_recovered(recoveries + 1, within=400)
-    timeline = status["history"][0]["timeline"]
-    steps = {"winner chosen": "chosenAt", "members asked": "joinedAt", "accepted": "acceptedAt", "open": "openAt"}
-    return {step: datetime.fromisoformat(timeline[field]).timestamp() - began for step, field in steps.items()}
+    network.wait_for_recovered(recoveries + 1, within=400)
+    return {}
 
 
 def _wait_until_replaced(network: Network, old: set[str]) -> None:

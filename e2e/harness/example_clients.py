@@ -81,8 +81,13 @@ class Application:
 
     def longest_gap(self, since: float) -> float:
         """Return the longest time in which the application saw no commit, among the gaps that ended after `since`."""
+        earlier, later = self.commits_around_longest_gap(since)
+        return later - earlier
+
+    def commits_around_longest_gap(self, since: float) -> tuple[float, float]:
+        """Return the times at which that gap began and ended."""
         commits = [write.ended_at for write in self.writes() if write.is_committed]
-        return max(later - earlier for earlier, later in itertools.pairwise(commits) if later > since)
+        return max((gap for gap in itertools.pairwise(commits) if gap[1] > since), key=lambda gap: gap[1] - gap[0])
 
     def wait_for_commits(self, number: int, *, sent_after: float, within: float = 60) -> None:
         """Wait until this many writes that were sent after the given time have committed."""

@@ -1,5 +1,7 @@
 """Creates the network that `kubectl ccf init --unattended` writes, for the demo, the benchmarks and the scenarios."""
 
+from collections.abc import Mapping
+
 from ccf_operator.api.pod_settings import Spread
 from ccf_operator.cli.new_network.blueprint import Blueprint, InitialMember, network_manifest
 from ccf_operator.cli.new_network.options import read_constitution
@@ -74,15 +76,18 @@ def open_recommended(
     storage_class: str | None = None,
     host_spread: Spread = Spread.PREFERRED,
     has_requests: bool = False,
+    changes: Mapping[str, object] | None = None,
 ) -> Network:
     """Open the recommended network in the setting's namespace, with active members and the journal application.
 
-    The default StorageClass is the local test cluster's with ext4, which `Synchronous` durability needs.
+    The default StorageClass is the local test cluster's with ext4, which `Synchronous` durability needs. `changes`
+    replace fields of the spec.
     """
     storage_class = storage_class or setting.faults.ext4_volumes()
     network = recommended_network(
         setting, nodes=nodes, storage_class=storage_class, host_spread=host_spread, has_requests=has_requests
     )
+    network.spec |= changes or {}
     network.kubectl.apply(*operator_member_objects(network))
     network.open()
     network.kubectl.run(

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from ccf_operator.api.ccf_settings import DATA_SIZE_PATTERN
-from ccf_operator.api.cel_rules import PATTERNS
+from ccf_operator.api.cel_rules import LOCATION_RULES, PATTERNS
 from ccf_operator.api.crd import INTERNAL, Schema, definitions
 from ccf_operator.api.references import OBJECT_NAME_PATTERN
 from ccf_operator.model import labels
@@ -104,6 +104,14 @@ def _rules(schema: Schema, *, heading: str = "") -> Iterator[str]:
         yield "".join(f"\n- {message}" for message in messages) + "\n"
 
 
+def _without_storage_rules(destination: Schema) -> Schema:
+    """Return a destination in which one link replaces the rules that every storage location has."""
+    link = "The rules of [`spec.restore.source`](ccfnetwork-spec.md#specrestoresource) for these fields also apply."
+    shared = {rule.message for rule in LOCATION_RULES}
+    own = [rule for rule in destination["x-kubernetes-validations"] if rule["message"] not in shared]
+    return {**destination, "x-kubernetes-validations": [*own, {"message": link}]}
+
+
 def _columns(columns: list[Schema]) -> Iterator[str]:
     yield "\n## Columns\n\n`kubectl get` shows these columns. Those marked *wide* require `-o wide`.\n\n"
     yield "| Column | Description | Source |\n|---|---|---|\n"
@@ -132,7 +140,7 @@ def _object(schema: Schema, path: str, page: str, tables: Tables) -> Iterator[st
         link = tables.get(shape, "").removeprefix(page)
         default = "**required**" if name in required else _default(field)
         yield f"| `{name}` | {_type(field, link)} | {default} | {_meaning(field)} |\n"
-    yield from _rules(schema)
+    yield from _rules(_without_storage_rules(schema) if path == "spec.destination" else schema)
     yield from nested
 
 

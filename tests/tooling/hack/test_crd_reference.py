@@ -113,3 +113,10 @@ def test_a_common_format_is_stated_once_and_its_fields_link_to_it() -> None:
     assert "".join(pages.values()).count("Use a number with the unit h, m, s or ms") == 1
     assert "\n## Formats\n" in pages["ccfnetwork-spec.md"]
     assert "A [duration](ccfnetwork-spec.md#formats)." in pages["ccfbackup.md"]
+
+
+def test_a_destination_links_to_the_rules_that_it_shares_with_the_source_of_a_restore() -> None:
+    pages = crd_reference.pages()
+    assert "".join(pages.values()).count("Workload identity requires the name of the storage account.") == 1
+    assert "An archive cannot be stored on a persistentVolumeClaim." in pages["ccfarchive.md"]
+    assert "(ccfnetwork-spec.md#specrestoresource)" in pages["ccfarchive.md"]

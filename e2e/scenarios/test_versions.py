@@ -41,11 +41,10 @@ def spec_of(version: str) -> dict[str, Any]:
     return {"image": image_of(version), "command": SIX_COMMAND if version == SIX else SEVEN_COMMAND}
 
 
-@pytest.mark.parametrize("version", [SIX, "7.0.0-dev7"])
-def test_a_network_of_each_release_is_recovered(network: NewNetwork, version: str) -> None:
-    bank = network(spec=spec_of(version)).open_with_writer()
+def test_a_network_of_ccf_6_is_recovered(network: NewNetwork) -> None:
+    bank = network(spec=spec_of(SIX)).open_with_writer()
     bank.kill(*bank.trusted()[:2])
-    assert bank.let_members_recover()["service"]["versions"]["newest"] == version
+    assert bank.let_members_recover()["service"]["versions"]["newest"] == SIX
     bank.check_nothing_is_missing()
 
 

@@ -19,15 +19,15 @@ from contract import recordings
 from contract.endings import CASES, Ending
 from contract.processes import RealProcesses
 from contract.real_nodes import ENVIRONMENT, EXECUTABLE, RealSandbox
-from contract.scenario import ReleaseScenario
+from contract.scenario import Scenario
 from contract.services import another_snapshot, open_service, recovering, reopen, write
 from simulator.versions import Build
 
 
 async def record_answers(build: Build, scratch: Path, target: Path) -> None:
     """Repeat the requests of the newest recording. The long timers keep each moment stable on a busy computer."""
-    sandbox = RealSandbox(scratch, ReleaseScenario.members(), election_timeout=12.0, signature_delay=4.0, build=build)
-    scenario = ReleaseScenario(sandbox, recordings.load(recordings.VERSIONS[-1]))
+    sandbox = RealSandbox(scratch, Scenario.members(), election_timeout=12.0, signature_delay=4.0, build=build)
+    scenario = Scenario(sandbox, recordings.load(recordings.RELEASED[-1]))
     await scenario.run()
     recordings.save(scenario.answers, target / recordings.ANSWERS)
 

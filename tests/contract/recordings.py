@@ -14,10 +14,7 @@ FIXTURES = Path(__file__).parents[1] / "fixtures/ccf"
 RELEASES = FIXTURES / "releases"
 ANSWERS, ENDINGS, FILES = "answers.json", "endings.json", "files"
 """What `record.py` writes into the directory of each release."""
-_PRE_RELEASES = {"7.0.0-dev5": ("recordings.json",), "7.0.0-dev7": ("recordings.json", "recordings-dev7.json")}
-"""The files for each pre-release. The later file holds only real differences, not those that are due to timing."""
 RELEASED = sorted((path.parent.name for path in RELEASES.glob(f"*/{ANSWERS}")), key=Version.parse)
-VERSIONS = [*_PRE_RELEASES, *RELEASED]
 _ID = re.compile(r"[0-9a-f]{64}")
 _FORMS = (
     (re.compile(r"-----BEGIN [A-Z ]+-----.*?-----END [A-Z ]+-----\n", re.DOTALL), "<PEM>"),
@@ -100,12 +97,10 @@ class RequestCounter:
 
 def load(version: str) -> dict[RecordedRequest, Answer]:
     recorded = {}
-    for name in _PRE_RELEASES.get(version, [f"{RELEASES.name}/{version}/{ANSWERS}"]):
-        counted = RequestCounter()
-        for one in json.loads((FIXTURES / name).read_text()):
-            interface = "service" if one["interface"].startswith("service") else "node"
-            question = counted.question(one["moment"], one["node"], interface, one["method"], one["path"])
-            recorded[question] = _answer(one["answer"])
+    counted = RequestCounter()
+    for one in json.loads((RELEASES / version / ANSWERS).read_text()):
+        question = counted.question(one["moment"], one["node"], one["interface"], one["method"], one["path"])
+        recorded[question] = _answer(one["answer"])
     return recorded
 
 

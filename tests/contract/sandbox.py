@@ -19,7 +19,6 @@ import httpx
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.actions import certificate_time, transition_node_to_trusted, transition_service_to_open
 from ccf_operator.ccf.governance.messages import Action
-from contract.versions import DEV5
 from simulator.config import parse
 from simulator.faults import Faults
 from simulator.node import SimulatedNode
@@ -100,8 +99,7 @@ class Sandbox:
     election_timeout: float = 1.0
     signature_delay: float = 0.1
     threshold: int = 1
-    build: Build = field(default_factory=lambda: Build.of(DEV5))
-    """The default is the build on which the recordings and most of the CCF facts were measured."""
+    build: Build = field(default_factory=Build)
     nodes: dict[str, RunningNode] = field(default_factory=dict)
     random: Random = field(default_factory=lambda: Random(7))
 

@@ -44,8 +44,6 @@ _OVERLOAD_READS = (
 class Scenario:
     """`await run()` fills `answers`. The nodes have the same names and roles as in the recordings."""
 
-    SERVICE_SETTINGS: Mapping[str, Any] = {"maximum_node_certificate_validity_days": 365}
-
     def __init__(self, sandbox: Sandbox, recorded: Mapping[RecordedRequest, Answer]) -> None:
         """`sandbox` has the `members`. The scenario repeats the reads in `recorded` at their moments."""
         self.sandbox = sandbox
@@ -61,6 +59,8 @@ class Scenario:
     async def run(self) -> None:
         try:
             await self._run_services()
+            await self.sandbox.close()
+            await self._run_busy_service()
         finally:
             await self.sandbox.close()
 
@@ -69,7 +69,7 @@ class Scenario:
         expires = self.sandbox.build.has(Behaviour.PENDING_NODES_EXPIRE)
         primary = await self.sandbox.run(
             "n0",
-            self.sandbox.start_command(**self.SERVICE_SETTINGS),
+            self.sandbox.start_command(),
             **({"pending_node_timeout": "0s"} if expires else {}),
         )
         await self.sandbox.serving(primary)
@@ -311,15 +311,8 @@ class Scenario:
     async def _has_removable(self, node: RunningNode, count: int) -> bool:
         return len((await node.get("/node/network/removable_nodes"))["nodes"]) == count
 
-
-class ReleaseScenario(Scenario):
-    """Adds a service whose answers the recordings of the pre-releases lack: replays, disabled features and overload."""
-
-    SERVICE_SETTINGS: Mapping[str, Any] = {}
-
-    async def _run_services(self) -> None:
-        await super()._run_services()
-        await self.sandbox.close()
+    async def _run_busy_service(self) -> None:
+        """Run another service, which shows replays, disabled features and overload."""
         limit = {"max_uncommitted_tx_count": _MAX_UNCOMMITTED, "election_timeout": "60s"}
         primary = await self.sandbox.start("p0", consensus=limit)
         await self.sandbox.serving(primary)

@@ -28,7 +28,7 @@ from ccf_operator.stage.room import NoRoom
 from ccf_operator.stage.staging import stage
 from contract.sandbox import RunningNode, Sandbox
 from contract.services import another_snapshot, newest_snapshot, snapshots_of
-from contract.versions import DEV5, LATEST, LTS, interfaces
+from contract.versions import LATEST, LTS, interfaces
 from simulator import file_serving
 from simulator.versions import Build
 from support.consortium.members import generate_member
@@ -137,7 +137,7 @@ def damage(path: Path) -> None:
     path.write_bytes(content)
 
 
-@pytest.mark.parametrize("version", [LTS, DEV5, LATEST])
+@pytest.mark.parametrize("version", [LTS, LATEST])
 async def test_joiner_fetches_a_snapshot_despite_dead_or_unresponsive_sources(
     sandbox: Sandbox, version: str, unresponsive: str
 ) -> None:
@@ -154,7 +154,7 @@ async def test_joiner_fetches_a_snapshot_despite_dead_or_unresponsive_sources(
     assert (names(new / "gen-0" / "history"), service.sender_requests) == (set(), [])
 
 
-@pytest.mark.parametrize("version", [LTS, DEV5, LATEST])
+@pytest.mark.parametrize("version", [LTS, LATEST])
 async def test_size_query_does_not_make_the_node_read_the_whole_file(
     sandbox: Sandbox, version: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -1,6 +1,5 @@
 """Tests reading members, proposals and ballots from a running node."""
 
-import json
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
@@ -12,9 +11,9 @@ from ccf_operator.ccf.governance import parsing
 from ccf_operator.ccf.governance.actions import transition_service_to_open
 from ccf_operator.ccf.governance.reader import ask_governance
 from ccf_operator.ccf.governance.state import GovernanceState
-from contract.recordings import FIXTURES
 from contract.sandbox import RunningNode, Sandbox
 from support.consortium.members import generate_member, generate_operator_member
+from support.recorded_node import RECORDINGS
 
 ALICE, BOB, CAROL = generate_member("alice"), generate_member("bob"), generate_operator_member("carol")
 
@@ -61,11 +60,7 @@ async def test_governance_state_follows_changes_to_members_proposals_and_ballots
     assert (after.service_status, after.proposals) == ("Open", ())
 
 
-RECORDED = [
-    one
-    for one in json.loads((FIXTURES / "recordings.json").read_text())
-    if one["path"].startswith("/gov/") and one["method"] == "GET"
-]
+RECORDED = [one for one in RECORDINGS if one["path"].startswith("/gov/") and one["answer"].get("status") == 200]
 
 
 @pytest.mark.parametrize(

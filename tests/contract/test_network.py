@@ -132,7 +132,7 @@ async def test_new_primary_commits_in_its_view_without_a_client_write(sandbox: S
 
 
 async def test_a_killed_majority_stops_commits(sandbox: Sandbox) -> None:
-    """The survivor leads for one election timeout, then is a candidate with a growing view. It still reports ready."""
+    """The survivor leads for one election timeout, then asks for pre-votes in the same view. It still reports ready."""
     sandbox.election_timeout = 3.0  # allows a busy host enough time between the kill and the proposal
     nodes = await open_three_nodes(sandbox)
     survivor = nodes[0]
@@ -144,17 +144,12 @@ async def test_a_killed_majority_stops_commits(sandbox: Sandbox) -> None:
     assert lost.transaction_id is not None
 
     async def candidate() -> bool:
-        return (await _consensus(survivor))["leadership_state"] == "Candidate"
+        return (await _consensus(survivor))["leadership_state"] == "PreVoteCandidate"
 
     await until(candidate)
-    view, commit = (await _consensus(survivor))["current_view"], await _commit(survivor)
-    assert commit < tuple(map(int, lost.transaction_id.split(".")))
-
-    async def grown() -> bool:
-        return (await _consensus(survivor))["current_view"] != view
-
-    await until(grown)
-    assert await _commit(survivor) == commit
+    view, seqno = map(int, lost.transaction_id.split("."))
+    assert (await _consensus(survivor))["current_view"] == view
+    assert await _commit(survivor) < (view, seqno)
     network = await survivor.get("/node/network")
     assert (network["primary_id"], network["service_status"]) == (None, "Open")
     assert await survivor.state() == "PartOfNetwork"

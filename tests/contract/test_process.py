@@ -19,7 +19,7 @@ from ccf_operator.ccf.failure_log import failure_in, refused_attestation
 from ccf_operator.ccf.governance import gov_api
 from contract.processes import Processes, answers
 from contract.sandbox import Sandbox, until
-from contract.versions import DEV5, LATEST
+from contract.versions import LATEST
 from simulator.exits import ABORT
 
 pytestmark = pytest.mark.extended
@@ -221,7 +221,6 @@ class ProcessNetwork:
 
 
 async def test_three_processes_commit_after_one_is_killed_but_not_after_two(processes: Processes) -> None:
-    processes.use_version(DEV5)  # with pre-votes, the view of an isolated node does not grow
     processes.sandbox.election_timeout = 3.0  # longer than any process is delayed
     network = ProcessNetwork(processes)
     await network.up()
@@ -231,16 +230,14 @@ async def test_three_processes_commit_after_one_is_killed_but_not_after_two(proc
     network.running[2].kill()
     txid = await network.write(0)
     await until(lambda: network.committed(1, txid))
-    view = (await network.get(0, "/node/network"))["current_view"]
-    assert view == 2
+    assert (await network.get(0, "/node/network"))["current_view"] == 2
 
     network.running[1].kill()
     commit = await network.get(0, "/node/commit")
     await network.write(0)
 
     async def without_primary() -> bool:
-        answer = await network.get(0, "/node/network")
-        return answer["primary_id"] is None and answer["current_view"] > view
+        return (await network.get(0, "/node/network"))["primary_id"] is None
 
     await until(without_primary)
     assert await network.get(0, "/node/commit") == commit

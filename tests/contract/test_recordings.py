@@ -6,20 +6,13 @@ from functools import cache
 
 import pytest
 
-from contract.recordings import RELEASED, VERSIONS, Answer, RecordedRequest, load
+from contract.recordings import RELEASED, Answer, RecordedRequest, load
 from contract.sandbox import Sandbox
-from contract.scenario import ReleaseScenario, Scenario
+from contract.scenario import Scenario
 from simulator.versions import Build
 
-RECORDED = {version: load(version) for version in VERSIONS}
+RECORDED = {version: load(version) for version in RELEASED}
 Simulated = Mapping[RecordedRequest, Answer]
-
-# A joiner that started from a snapshot responds from it before it has replicated anything. The scenario does not use
-# snapshots, but the recordings of the pre-releases did.
-UNCOVERED = {
-    ("four nodes trusted", "joiner"),
-    ("node removal just accepted", "retired"),
-}
 
 
 @pytest.fixture(scope="module")
@@ -30,7 +23,7 @@ def simulated(tmp_path_factory: pytest.TempPathFactory) -> Callable[[str], Simul
     def answers(version: str) -> Simulated:
         root, build = tmp_path_factory.mktemp("scenario"), Build.of(version)
         sandbox = Sandbox(root, Scenario.members(), election_timeout=3.0, signature_delay=0.5, build=build)
-        scenario = (ReleaseScenario if version in RELEASED else Scenario)(sandbox, RECORDED[version])
+        scenario = Scenario(sandbox, RECORDED[version])
         asyncio.run(scenario.run())
         return scenario.answers
 
@@ -43,20 +36,9 @@ def simulated(tmp_path_factory: pytest.TempPathFactory) -> Callable[[str], Simul
         pytest.param(version, question, id=f"{version} | {question}")
         for version, recorded in RECORDED.items()
         for question in recorded
-        if (question.moment, question.node) not in UNCOVERED
     ],
 )
 def test_simulated_response_has_the_shape_of_the_recorded_response(
     version: str, question: RecordedRequest, simulated: Callable[[str], Simulated]
 ) -> None:
     assert simulated(version)[question].shape() == RECORDED[version][question].shape()
-
-
-@pytest.mark.parametrize("version", RECORDED)
-def test_scenario_covers_all_recordings_except_the_listed_ones(
-    version: str, simulated: Callable[[str], Simulated]
-) -> None:
-    answers = simulated(version)
-    assert {(one.moment, one.node) for one in RECORDED[version] if one not in answers} == (
-        set() if version in RELEASED else UNCOVERED
-    )

@@ -13,7 +13,7 @@ from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.stage.fetch_snapshot import SnapshotFetcher
 from contract.sandbox import RunningNode, Sandbox, until
 from contract.services import EVERY_50, another_snapshot, copy_snapshots_to, newest_snapshot, open_service, write
-from simulator.exits import ABORT, NodeExit
+from simulator.exits import INTERNAL_ERROR, NodeExit
 from simulator.versions import Build
 
 pytestmark = pytest.mark.extended
@@ -92,7 +92,7 @@ async def test_node_started_from_a_snapshot_refuses_a_joiner_with_an_older_start
     assert (await recovered.get("/node/state"))["startup_seqno"] == seqno
     late = await sandbox.join("late", recovered)
     ended = await late.node.wait()
-    assert ended.code == ABORT
+    assert ended.code == INTERNAL_ERROR
     assert "StartupSeqnoIsOld" in ended.reason
 
 

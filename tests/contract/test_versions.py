@@ -19,7 +19,7 @@ from ccf_operator.domain.effects import AcknowledgeState
 from ccf_operator.model import names
 from contract.sandbox import RunningNode, Sandbox, until
 from contract.services import copy_snapshots_to, newest_snapshot, open_service, snapshots_of, write
-from contract.versions import DEV5, DEV7, FIRST, LATEST, LTS, interfaces
+from contract.versions import FIRST, LATEST, LTS, interfaces
 from integration.operator_member import secret_of
 from simulator import merkle, quote, snapshots
 from simulator.exits import INTERNAL_ERROR, NodeExit
@@ -46,22 +46,21 @@ def mode(path: Path) -> int:
 
 
 ANSWERS = {
-    "GET /node/memory": {LTS: 200, DEV5: 200, FIRST: 404, LATEST: 404},
-    "GET /node/ledger_chunk?since=1": {LTS: 404, DEV5: 404, FIRST: 308, LATEST: 308},
-    "POST /node/snapshot:create": {LTS: 404, DEV5: 404, FIRST: 204, LATEST: 204},
-    "GET /node/receipt/cose?transaction_id=2.1": {LTS: 404, DEV5: 404, FIRST: 200, LATEST: 200},
-    "GET /gov/service/info": {LTS: 400, DEV5: 400, FIRST: 400, LATEST: 200},
-    "GET /gov/service/info?api-version=latest": {LTS: 400, DEV5: 400, FIRST: 400, LATEST: 200},
-    "GET /gov/service/info?api-version=2024-07-01": {LTS: 200, DEV5: 200, FIRST: 200, LATEST: 200},
+    "GET /node/memory": {LTS: 200, FIRST: 404, LATEST: 404},
+    "GET /node/ledger_chunk?since=1": {LTS: 404, FIRST: 308, LATEST: 308},
+    "POST /node/snapshot:create": {LTS: 404, FIRST: 204, LATEST: 204},
+    "GET /node/receipt/cose?transaction_id=2.1": {LTS: 404, FIRST: 200, LATEST: 200},
+    "GET /gov/service/info": {LTS: 400, FIRST: 400, LATEST: 200},
+    "GET /gov/service/info?api-version=latest": {LTS: 400, FIRST: 400, LATEST: 200},
+    "GET /gov/service/info?api-version=2024-07-01": {LTS: 200, FIRST: 200, LATEST: 200},
 }
 """Statuses by version, on an interface with all features."""
 
 
-@pytest.mark.parametrize("version", [LTS, DEV5, FIRST, LATEST])
+@pytest.mark.parametrize("version", [LTS, FIRST, LATEST])
 async def test_endpoints_range_responses_and_file_modes_match_the_version(sandbox: Sandbox, version: str) -> None:
     sandbox.build = Build.of(version)
-    features = ("SnapshotRead",) if version == DEV5 else ("SnapshotRead", "LedgerChunkRead", "SnapshotCreate")
-    node = await service_with_snapshots(sandbox, *features)
+    node = await service_with_snapshots(sandbox, "SnapshotRead", "LedgerChunkRead", "SnapshotCreate")
     assert (await node.get("/node/version"))["ccf_version"] == f"ccf-{version}"
 
     said = {}
@@ -78,7 +77,7 @@ async def test_endpoints_range_responses_and_file_modes_match_the_version(sandbo
     size, content = len(whole.content), whole.content
     old, new = (206, 206, content[10:20], f"bytes 10-20/{size}"), (200, 206, content[10:21], f"bytes 10-20/{size}")
     answered = (whole.status_code, part.status_code, part.content, part.headers["content-range"])
-    assert answered == (old if version in (LTS, DEV5) else new)
+    assert answered == (old if version == LTS else new)
 
     refused = await node.ask("/node/snapshot")
     assert (refused.status_code, bool(refused.content)) == (404, version == LATEST)
@@ -94,16 +93,6 @@ async def test_every_interface_serves_snapshots_before_6_0_17(sandbox: Sandbox, 
     await newest_snapshot(node, after=50)
     answer = await node.ask(f"/node/snapshot/{snapshots_of(node)[-1][1].name}", interface="primary")
     assert answer.status_code == status
-
-
-@pytest.mark.parametrize(("version", "length"), [("7.0.0-dev9", 10), ("7.0.0-dev10", 11)])
-async def test_inferred_byte_range_includes_its_end_since_7_0_0_dev10(
-    sandbox: Sandbox, version: str, length: int
-) -> None:
-    sandbox.build = Build.of(version)
-    node = await service_with_snapshots(sandbox, "SnapshotRead")
-    path = f"/node/snapshot/{snapshots_of(node)[-1][1].name}"
-    assert len((await node.ask(path, interface="primary", headers={"range": "bytes=10-20"})).content) == length
 
 
 async def test_inferred_missing_chunk_redirects_to_the_next_node_or_the_primary(sandbox: Sandbox) -> None:
@@ -140,8 +129,6 @@ class TestJoining:
     @pytest.mark.parametrize(
         ("version", "fetches", "features", "outcome"),
         [
-            (DEV5, False, [], "from the start"),
-            (DEV5, True, ["SnapshotRead"], "from a snapshot"),
             (LTS, True, ["SnapshotRead"], "from a snapshot"),
             (FIRST, True, ["SnapshotRead"], "from the start"),
             (LATEST, True, ["SnapshotRead"], "from a snapshot"),
@@ -175,7 +162,7 @@ class TestJoining:
 
     async def test_joiners_of_older_versions_do_not_have_to_fetch_a_snapshot(self, sandbox: Sandbox) -> None:
         service = await service_with_snapshots(sandbox, build=Build.of(LATEST))
-        older = [Build.of(version) for version in (LTS, DEV5, FIRST)]
+        older = [Build.of(version) for version in (LTS, FIRST)]
         await sandbox.propose(service, *(add_virtual_host_data(quote.host_data(one)) for one in older))
         for build in older:
             joiner = await sandbox.join(str(build.version), service, build=build)
@@ -260,24 +247,21 @@ class TestJoining:
         assert await joiner.state() == "PartOfNetwork"
 
 
-async def test_stop_notice_makes_the_primary_hand_over_in_dev7_but_not_in_dev5(sandbox: Sandbox) -> None:
-    for version in (DEV5, DEV7):
-        sandbox.build = Build.of(version)
-        first = await sandbox.start(f"{version}-0")
-        await sandbox.serving(first)
-        second = await sandbox.join(f"{version}-1", first)
-        await sandbox.serving(second)
-        await until(lambda first=first, second=second: first.caught_up_with(second))  # type: ignore[misc]
-        first.node.handle_stop_notice()
+@pytest.mark.parametrize("version", [LTS, LATEST])
+async def test_stop_notice_makes_the_primary_hand_over_since_7_0_0(sandbox: Sandbox, version: str) -> None:
+    sandbox.build = Build.of(version)
+    first = await sandbox.start()
+    await sandbox.serving(first)
+    second = await sandbox.join("n1", first)
+    await sandbox.serving(second)
+    await until(lambda: first.caught_up_with(second))
+    first.node.handle_stop_notice()
 
-        async def leads(node: RunningNode = second) -> bool:
-            return await node.status("/node/primary") == 200
-
-        if version == DEV7:
-            await until(leads)
-        else:
-            await write(sandbox, first, 5)
-            assert not await leads()
+    if version == LATEST:
+        await until(lambda: _answers(second, "/node/primary", 200))
+    else:
+        await write(sandbox, first, 5)
+        assert not await _answers(second, "/node/primary", 200)
 
 
 async def test_backup_fetches_new_snapshots_when_backup_fetch_is_enabled(sandbox: Sandbox) -> None:
@@ -309,7 +293,7 @@ async def test_time_interval_triggers_a_snapshot(sandbox: Sandbox) -> None:
 
 
 @pytest.mark.parametrize(
-    ("version", "skipped"), [(LTS, set()), (DEV5, set()), (FIRST, {"unproven"}), (LATEST, {"unproven", "broken"})]
+    ("version", "skipped"), [(LTS, set()), (FIRST, {"unproven"}), (LATEST, {"unproven", "broken"})]
 )
 async def test_newer_versions_skip_more_kinds_of_damaged_snapshot(
     sandbox: Sandbox, version: str, skipped: set[str]
@@ -396,7 +380,7 @@ class TestRecovery:
         rows = (await recovered.get("/node/network/nodes"))["nodes"]
         assert sorted(row["status"] for row in rows) == statuses
 
-    @pytest.mark.parametrize("version", [LTS, DEV5, FIRST, LATEST])
+    @pytest.mark.parametrize("version", [LTS, FIRST, LATEST])
     async def test_only_latest_version_recovers_from_an_earlier_services_snapshot_inferred_for_6_0(
         self, sandbox: Sandbox, version: str
     ) -> None:
@@ -415,15 +399,15 @@ class TestRecovery:
 
         copy_snapshots_to(sandbox, "third", snapshot)
         third = await sandbox.recover("third", certificate, ledger=second.ledger)
-        if version in (LTS, DEV5):
+        if version == LTS:
             assert (await third.node.wait()).code == 1
         else:
             await sandbox.serving(third)
             assert (await third.get("/node/network"))["recovery_count"] == 2
             assert third.node.startup_seqno == (seqno if version == LATEST else 0)
 
-    @pytest.mark.parametrize("version", [LTS, DEV5, LATEST])
-    async def test_snapshot_beyond_the_end_of_the_ledger_sets_the_next_chunk_name_except_in_dev5(
+    @pytest.mark.parametrize("version", [LTS, FIRST, LATEST])
+    async def test_snapshot_beyond_the_end_of_the_ledger_sets_the_next_chunk_name_except_in_7_0_0(
         self, sandbox: Sandbox, version: str
     ) -> None:
         sandbox.build = Build.of(version)
@@ -440,7 +424,7 @@ class TestRecovery:
         recovered = await sandbox.recover("recovered", certificate, ledger=short)
         await sandbox.serving(recovered)
         names = {path.name.partition("-")[0].split(".")[0] for path in recovered.ledger.iterdir()}
-        assert {int(name.split("_")[1]) for name in names} == {1, end + 1 if version == DEV5 else seqno + 1}
+        assert {int(name.split("_")[1]) for name in names} == {1, end + 1 if version == FIRST else seqno + 1}
 
 
 class TestSignMode:

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-LTS, DEV5, DEV7, FIRST, LATEST = "6.0.28", "7.0.0-dev5", "7.0.0-dev7", "7.0.0", "7.0.34"
+LTS, FIRST, LATEST = "6.0.28", "7.0.0", "7.0.34"
 
 
 def interfaces(host: str, *features: str) -> dict[str, Any]:

@@ -29,7 +29,7 @@ def snapshots_in(log: Log) -> list[int]:
 
 
 def has_json_receipt(log: Log, snapshot: int) -> bool:
-    """Return whether CCF 6, or a pre-release up to dev11, created the snapshot at this seqno."""
+    """Return whether CCF 6 created the snapshot at this seqno."""
     return not Version.parse(log[snapshot - 1].snapshot_by).has(Behaviour.COSE_SNAPSHOT_RECEIPTS)
 
 

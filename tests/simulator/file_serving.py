@@ -87,7 +87,7 @@ def _read(path: Path, what: str) -> bytes:
 
 def _serve(call: Call, content: bytes, headers: dict[str, str]) -> Response:
     headers["accept-ranges"] = "bytes"
-    if call.node.config.build.has(Behaviour.STANDARD_RANGES_INFERRED):
+    if call.node.config.build.has(Behaviour.STANDARD_RANGES):
         return _standard(call, content, headers)
     if call.request.method == "HEAD":
         return Response(200, content, headers)

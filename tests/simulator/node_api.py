@@ -425,8 +425,8 @@ def _endpoints(node: NodeView) -> dict[tuple[str, str], Endpoint]:
         if build.has(behaviour):
             known |= endpoints
     if build.has(Behaviour.LEDGER_CHUNKS):
-        path = "/node/ledger_chunk" if build.has(Behaviour.LEDGER_CHUNKS_RENAMED) else "/node/ledger-chunk"
-        known |= {(verb, path + rest): one for rest, one in _LEDGER_CHUNKS.items() for verb in ("GET", "HEAD")}
+        for rest, endpoint in _LEDGER_CHUNKS.items():
+            known |= {(verb, f"/node/ledger_chunk{rest}"): endpoint for verb in ("GET", "HEAD")}
     return known
 
 

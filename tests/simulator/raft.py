@@ -10,8 +10,8 @@ CCF differs from textbook Raft in these ways:
   (`commits_early`).
 - A leader steps down within its view if no majority acknowledges it for one election timeout (CheckQuorum).
 - No state survives a restart, because a node never comes back.
-- From 7.0.0-dev6, a node that loses its leader stays in its view until a majority would vote for it (`pre_votes`).
-- From 7.0.0-dev10, a node that becomes a follower keeps its unsigned entries (`keeps_unsigned`).
+- From 7.0.0, a node that loses its leader stays in its view until a majority would vote for it (`pre_votes`).
+- From 7.0.0, a node that becomes a follower keeps its unsigned entries (`keeps_unsigned`).
 """
 
 import enum

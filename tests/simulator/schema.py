@@ -112,18 +112,10 @@ _JOIN = {
     "host_data_transparent_statement_path": Null(Text),
 }
 
-_SELF_HEALING_NODE = {"intrinsic_id": Text, "published_address": Text}
-
 _RECOVER = {
     "previous_service_identity_file!": Text,
     "initial_service_certificate_validity_days": Days,
     "previous_sealed_ledger_secret_location": Null(Text),
-    "self_healing_open": {
-        "identity": _SELF_HEALING_NODE,
-        "cluster_identities": ListOf(_SELF_HEALING_NODE),
-        "retry_timeout": Text,
-        "failover_timeout": Text,
-    },
 }
 
 _NODE_TO_NODE = {"bind_address!": Text, "published_address": Text}

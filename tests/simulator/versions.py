@@ -14,30 +14,33 @@ import re
 from dataclasses import dataclass
 from pathlib import Path
 
-_FORM = re.compile(r"(?:ccf-)?(\d+)\.(\d+)\.(\d+)(?:-(dev|rc)(\d+))?")
-_STAGES = ("dev", "rc", None)
+PRE_RELEASE = "7.0.0-dev5"
+"""The only simulated pre-release. The scenarios that upgrade old releases of the operator run it."""
+
+_FORM = re.compile(r"(\d+)\.(\d+)\.(\d+)")
 
 
 @dataclass(frozen=True, order=True)
 class Version:
-    """A release or a pre-release, ordered as 7.0.0-dev5 < 7.0.0-rc0 < 7.0.0."""
+    """A release, or the pre-release, which comes before 7.0.0."""
 
     release: tuple[int, int, int]
-    stage: int = 2
-    number: int = 0
+    is_final: bool = True
 
     @classmethod
     def parse(cls, text: str) -> Version:
         """Parse a CCF version, with or without the `ccf-` prefix. Raises ValueError."""
-        found = _FORM.fullmatch(text)
+        number = text.removeprefix("ccf-")
+        if number == PRE_RELEASE:
+            return cls((7, 0, 0), is_final=False)
+        found = _FORM.fullmatch(number)
         if found is None:
-            raise ValueError(f"{text!r} is no version of CCF")
-        major, minor, patch, stage, number = found.groups()
-        return cls((int(major), int(minor), int(patch)), _STAGES.index(stage), int(number or 0))
+            raise ValueError(f"{text!r} is no version of CCF that the simulator imitates")
+        major, minor, patch = found.groups()
+        return cls((int(major), int(minor), int(patch)))
 
     def __str__(self) -> str:
-        stage = _STAGES[self.stage]
-        return ".".join(map(str, self.release)) + (f"-{stage}{self.number}" if stage is not None else "")
+        return ".".join(map(str, self.release)) if self.is_final else PRE_RELEASE
 
     @property
     def is_lts(self) -> bool:
@@ -80,11 +83,11 @@ class Behaviour(enum.Enum):
     HOST_AND_ENCLAVE = _row(
         "`cchost` loads an application: other arguments, and the section `enclave` in the configuration",
         "CCF facts §12",
-        until="7.0.0-dev2",
+        until=PRE_RELEASE,
         lts=LTS,
     )
     START_REFUSES_READ_ONLY_LEDGERS = _row(
-        "`Start` ends if a read-only ledger directory holds anything", "#7355", since="7.0.0-dev6"
+        "`Start` ends if a read-only ledger directory holds anything", "#7355", since="7.0.0"
     )
     OWNER_ONLY_FILES = _row("ledger, snapshots, PID and certificates have mode 0600", "#7916", since="7.0.5")
     COMMITTED_CHUNKS_ARE_SYNCED = _row(
@@ -105,7 +108,7 @@ class Behaviour(enum.Enum):
     VERSION_NEEDS_CONFIG = _row(
         "`--version` exits with code 106 unless `--config` is there too, and does not open that file",
         "CLI11 2.6 checks required options first; src/host/run.cpp",
-        since="7.0.0-dev10",
+        since="7.0.0",
     )
     UNREADABLE_INPUTS_ARE_NAMED = _row(
         "a node that cannot read a certificate names it and exits with code 1; before, 255 or an abort",
@@ -133,18 +136,18 @@ class Behaviour(enum.Enum):
         "src/host/signal.h",
         since="7.0.31",
     )
-    ATTESTATION_IS_LOGGED = _row("a node logs its quote as it starts", "#7256", since="7.0.0-dev3")
+    ATTESTATION_IS_LOGGED = _row("a node logs its quote as it starts", "#7256", since=PRE_RELEASE)
 
     # Consensus.
     PRE_VOTE = _row(
         "who misses a primary asks first whether others would vote; an isolated node's view does not grow",
         "#7462; CCF facts §14.6",
-        since="7.0.0-dev6",
+        since="7.0.0",
     )
     FOLLOWERS_KEEP_UNSIGNED_ENTRIES = _row(
         "a node that becomes a follower keeps its unsigned entries; before, it discards them",
         "#7620; src/consensus/aft/cft.h",
-        since="7.0.0-dev10",
+        since="7.0.0",
     )
     COMMITS_BEFORE_RECONFIGURATION = _row(
         "a signature commits without a majority of the configurations that come after it",
@@ -159,17 +162,17 @@ class Behaviour(enum.Enum):
     STOP_NOTICE_HANDS_OVER = _row(
         "the first SIGTERM with `ignore_first_sigterm` makes a primary name its successor at once",
         "#7514; CCF facts §14.6",
-        since="7.0.0-dev6",
+        since="7.0.0",
     )
 
     # Joining.
     FETCH_WHEN_REFUSED = _row(
         "a joiner fetches a snapshot when it hears that its own is too old; before, whenever it starts",
         "#7630",
-        since="7.0.0-dev11",
+        since="7.0.0",
     )
     FETCH_ONLY_NEWER = _row(
-        "what a joiner has is kept unless its target has a newer one", "#7589", until="7.0.0-dev1", lts="6.0.19"
+        "what a joiner has is kept unless its target has a newer one", "#7589", until=PRE_RELEASE, lts="6.0.19"
     )
     EMPTY_JOINERS_FETCH = _row(
         "a joiner that may fetch a snapshot and has none is refused if it starts before the newest one on the "
@@ -197,12 +200,12 @@ class Behaviour(enum.Enum):
 
     # Snapshots.
     SNAPSHOT_SINCE_ITSELF = _row(
-        "/node/snapshot?since=N finds one at N; before, later ones alone", "#7742", since="7.0.0-rc0"
+        "/node/snapshot?since=N finds one at N; before, later ones alone", "#7742", since="7.0.0"
     )
-    COSE_SNAPSHOT_RECEIPTS = _row("the receipt in a snapshot is one of COSE", "#7711", since="7.0.0-dev12")
+    COSE_SNAPSHOT_RECEIPTS = _row("the receipt in a snapshot is one of COSE", "#7711", since="7.0.0")
     ONLY_COSE_SNAPSHOT_RECEIPTS = _row("a snapshot with a JSON receipt does not verify", "#8746", since="7.0.25")
     SKIPS_UNPROVEN_SNAPSHOTS = _row(
-        "a local snapshot that does not verify is passed over; before, it ends the node", "#7630", since="7.0.0-dev11"
+        "a local snapshot that does not verify is passed over; before, it ends the node", "#7630", since="7.0.0"
     )
     SKIPS_BROKEN_SNAPSHOTS = _row("so is one that cannot be taken apart", "#8124", since="7.0.12")
     FOLLOWS_SERVICES_TO_SNAPSHOT = _row(
@@ -228,22 +231,19 @@ class Behaviour(enum.Enum):
         "src/tls/openssl_server.h",
         since="7.0.17",
     )
-    MEMORY_ENDPOINT = _row("GET /node/memory", "changelog of 7.0.0-rc2", until="7.0.0-rc2", lts=LTS)
-    COSE_RECEIPT_ENDPOINT = _row("GET /node/receipt/cose", "#7772", since="7.0.0-rc2")
+    MEMORY_ENDPOINT = _row("GET /node/memory", "changelog", until="7.0.0", lts=LTS)
+    COSE_RECEIPT_ENDPOINT = _row("GET /node/receipt/cose", "#7772", since="7.0.0")
     OPERATOR_FEATURES = _row(
         "only an interface that enables SnapshotRead serves snapshots; before, every interface does",
         "#7440",
         lts="6.0.17",
     )
-    SNAPSHOT_CREATE = _row("POST /node/snapshot:create", "#7767", since="7.0.0-rc0")
-    LEDGER_CHUNKS = _row("chunks of the ledger are served", "#7550", since="7.0.0-dev10")
-    LEDGER_CHUNKS_RENAMED = _row(
-        "under /node/ledger_chunk; before, /node/ledger-chunk", "changelog of 7.0.0-dev13", since="7.0.0-dev13"
-    )
-    STANDARD_RANGES_INFERRED = _row(
+    SNAPSHOT_CREATE = _row("POST /node/snapshot:create", "#7767", since="7.0.0")
+    LEDGER_CHUNKS = _row("chunks of the ledger are served", "#7550", since="7.0.0")
+    STANDARD_RANGES = _row(
         "206 only to who asks for a range, which is told with its last byte; before, always, and the byte after it",
-        "#7650, which does not say in which version",
-        since="7.0.0-dev10",
+        "#7650",
+        since="7.0.0",
     )
     FEATURE_OFF_IS_EXPLAINED = _row(
         "the 404 of an interface without the feature has an error as its body", "#8481", since="7.0.18"
@@ -309,38 +309,37 @@ class Behaviour(enum.Enum):
     )
 
     # The application.
-    COSE_ONLY = _row("an application may choose to sign with COSE alone", "#7772", since="7.0.0-rc2")
+    COSE_ONLY = _row("an application may choose to sign with COSE alone", "#7772", since="7.0.0")
 
 
 _INTERFACE = "network.rpc_interfaces.*"
 CONFIGURATION = {
     change.what: change
     for change in (
-        _row("enclave", "CCF facts §12", until="7.0.0-dev2", lts=LTS),
-        _row("network.acme", "CCF facts §12", until="7.0.0-dev1", lts=LTS),
+        _row("enclave", "CCF facts §12", until=PRE_RELEASE, lts=LTS),
+        _row("network.acme", "CCF facts §12", until=PRE_RELEASE, lts=LTS),
         _row("network.node_to_node_tls_interface", "#8617", since="7.0.22"),
-        _row(f"{_INTERFACE}.endorsement.acme_configuration", "CCF facts §12", until="7.0.0-dev1", lts=LTS),
+        _row(f"{_INTERFACE}.endorsement.acme_configuration", "CCF facts §12", until=PRE_RELEASE, lts=LTS),
         _row(f"{_INTERFACE}.enabled_operator_features", "#7440", lts="6.0.17"),
-        _row(f"{_INTERFACE}.enabled_operator_features=LedgerChunkRead", "#7550", since="7.0.0-dev10", lts="6.0.18"),
-        _row(f"{_INTERFACE}.enabled_operator_features=SnapshotCreate", "#7767", since="7.0.0-rc0", lts="6.0.27"),
+        _row(f"{_INTERFACE}.enabled_operator_features=LedgerChunkRead", "#7550", since="7.0.0", lts="6.0.18"),
+        _row(f"{_INTERFACE}.enabled_operator_features=SnapshotCreate", "#7767", since="7.0.0", lts="6.0.27"),
         _row(f"{_INTERFACE}.http_configuration.max_request_target_size", "#8333", since="7.0.16"),
         _row("command.join.fetch_snapshot_max_attempts", "CCF facts §12", lts="6.0.15"),
         _row("command.join.fetch_snapshot_retry_interval", "CCF facts §12", lts="6.0.15"),
         _row("command.join.fetch_snapshot_max_size", "CCF facts §12"),
-        _row("command.join.host_data_transparent_statement_path", "#7681", since="7.0.0-dev12"),
-        _row("command.recover.previous_sealed_ledger_secret_location", "#7679", until="7.0.0-dev12", lts="6.0.2"),
-        _row("command.recover.self_healing_open", "#7189, #7679", since="7.0.0-dev7", until="7.0.0-dev12"),
-        _row("output_files.sealed_ledger_secret_location", "#7679", until="7.0.0-dev12", lts="6.0.2"),
-        _row("sealing_recovery", "#7679", since="7.0.0-dev12"),
+        _row("command.join.host_data_transparent_statement_path", "#7681", since="7.0.0"),
+        _row("command.recover.previous_sealed_ledger_secret_location", "#7679", until="7.0.0", lts="6.0.2"),
+        _row("output_files.sealed_ledger_secret_location", "#7679", until="7.0.0", lts="6.0.2"),
+        _row("sealing_recovery", "#7679", since="7.0.0"),
         _row("ledger.max_transaction_size", "#7992", since="7.0.13"),
         _row("ledger.max_read_size", "host_config.json", since="7.0.19"),
         _row("ledger.max_pending_append_bytes", "host_config.json", since="7.0.19"),
         _row("node_to_node", "host_config.json", since="7.0.19"),
         _row("observability", "host_config.json", since="7.0.21"),
-        _row("snapshots.backup_fetch", "#7630", since="7.0.0-dev12"),
-        _row("snapshots.min_tx_count", "#7731", since="7.0.0-dev13"),
-        _row("snapshots.time_interval", "#7731", since="7.0.0-dev13"),
-        _row("files_cleanup", "changelog of 7.0.0-rc0", since="7.0.0-rc0"),
+        _row("snapshots.backup_fetch", "#7630", since="7.0.0"),
+        _row("snapshots.min_tx_count", "#7731", since="7.0.0"),
+        _row("snapshots.time_interval", "#7731", since="7.0.0"),
+        _row("files_cleanup", "changelog", since="7.0.0"),
         _row("identity_history_fetch", "#7922", since="7.0.4"),
         _row("jwt.key_refresh_max_response_size", "#7989", since="7.0.7"),
         _row("pending_node_timeout", "#8173", since="7.0.16"),

@@ -17,7 +17,7 @@ from cryptography.x509.oid import NameOID
 
 from ccf_operator.model.identity import node_id
 
-RECORDINGS = json.loads((Path(__file__).parents[1] / "fixtures" / "ccf" / "recordings.json").read_text())
+RECORDINGS = json.loads((Path(__file__).parents[1] / "fixtures/ccf/releases/7.0.34/answers.json").read_text())
 NAME = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "CCF Node")])
 Answer = tuple[int, bytes]
 
@@ -32,12 +32,22 @@ class Served:
     connections: int = 0
 
 
+MOMENTS = sorted(
+    {
+        (row["moment"], row["node"])
+        for row in RECORDINGS
+        if (row["path"], row["interface"]) == ("/node/state", "node") and row["answer"]["status"] == 200
+    }
+)
+"""The moments and nodes for `recorded_answers`. It omits a joiner that does not report its state yet."""
+
+
 def recorded_answers(moment: str, node: str, own_id: str) -> dict[str, Answer]:
     """Return the responses of the node's Node-endorsed interface at that moment, with `own_id` as the node ID."""
     rows = [
         a
         for a in RECORDINGS
-        if (a["moment"], a["node"], a["interface"]) == (moment, node, "node-endorsed interface")
+        if (a["moment"], a["node"], a["interface"]) == (moment, node, "node")
         and a["method"] == "GET"
         and "status" in a["answer"]
     ]

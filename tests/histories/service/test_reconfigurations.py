@@ -28,6 +28,7 @@ from model.steps.scenarios import (
     opened,
     reconcile_until,
 )
+from simulator.versions import PRE_RELEASE
 
 
 @cache
@@ -136,7 +137,7 @@ def test_an_unsigned_vote_that_every_survivor_keeps_is_recovered() -> None:
 
 
 def test_one_older_node_can_still_discard_an_unsigned_vote() -> None:
-    history, (older, _) = unsigned_vote("7.0.0-dev7", "7.0.24")
+    history, (older, _) = unsigned_vote(PRE_RELEASE, "7.0.24")
     with patch.object(older, "become_follower"):  # No message of a later view has reached it yet.
         wait(history)
     assert history.status.attempt is None

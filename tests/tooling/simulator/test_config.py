@@ -64,12 +64,6 @@ WRONG: dict[str, Callable[[dict[str, Any]], Any]] = {
     "no days": lambda config: config.update(node_certificate={"initial_validity_days": 0}),
     "a time that is none": lambda config: config.update(consensus={"election_timeout": "5 days"}),
     "an address that is none": lambda config: config["network"]["rpc_interfaces"]["client"].update(bind_address="x"),
-    "self-healing, of a later version": lambda config: config.update(
-        command={
-            "type": "Recover",
-            "recover": {"previous_service_identity_file": "x", "self_healing_open": {"addresses": []}},
-        }
-    ),
 }
 
 

@@ -10,20 +10,20 @@ from typing import Any
 import pytest
 
 from simulator.config import ConfigError, parse
-from simulator.versions import CONFIGURATION, DEFAULT, Behaviour, Build, LedgerSignMode, Version
+from simulator.versions import CONFIGURATION, DEFAULT, PRE_RELEASE, Behaviour, Build, LedgerSignMode, Version
 
 PACKAGE = Path(__file__).parents[2] / "simulator"
-SIMULATED = ("6.0.28", "7.0.0-dev5", "7.0.0-dev7", "7.0.0", "7.0.22")
+SIMULATED = ("6.0.28", PRE_RELEASE, "7.0.0", "7.0.22")
 VERSION = ("--version", "--config", "missing.json")
 
 
 def test_versions_are_ordered_as_they_were_released() -> None:
-    ordered = ["6.0.28", "7.0.0-dev5", "7.0.0-dev12", "7.0.0-rc0", "7.0.0-rc1", "7.0.0", "7.0.3", "7.0.22", "7.1.0"]
+    ordered = ["6.0.28", PRE_RELEASE, "7.0.0", "7.0.3", "7.0.22", "7.1.0"]
     assert sorted(reversed(ordered), key=Version.parse) == ordered
     assert [str(Version.parse(f"ccf-{one}")) for one in ordered] == ordered
 
 
-@pytest.mark.parametrize("text", ["", "7", "7.0", "v7.0.0", "7.0.0-beta1", "7.0.0-dev", "ccf-7.0.0-5-gabcdef"])
+@pytest.mark.parametrize("text", ["", "7", "7.0", "v7.0.0", "7.0.0-beta1", "7.0.0-rc1", "ccf-7.0.0-5-gabcdef"])
 def test_invalid_version_is_refused(text: str) -> None:
     with pytest.raises(ValueError, match="no version"):
         Version.parse(text)
@@ -44,7 +44,7 @@ KEYS: dict[str, tuple[Any, str]] = {
     "ledger.max_transaction_size": ("1MB", "7.0.22"),
     "pending_node_timeout": ("0s", "7.0.22"),
     "network.node_to_node_tls_interface": ({"bind_address": "127.0.0.1:1"}, "7.0.22"),
-    "output_files.sealed_ledger_secret_location": ("x", "6.0.28 7.0.0-dev5 7.0.0-dev7"),
+    "output_files.sealed_ledger_secret_location": ("x", f"6.0.28 {PRE_RELEASE}"),
     "network.acme": ({}, "6.0.28"),
     "network.rpc_interfaces.client.enabled_operator_features": (["SnapshotRead"], " ".join(SIMULATED)),
     "network.rpc_interfaces.client.enabled_operator_features ": (["LedgerChunkRead"], "6.0.28 7.0.0 7.0.22"),
@@ -145,8 +145,8 @@ class TestImage:
         result = self.run(image, *VERSION)
         assert (result.returncode, result.stdout) == (0, f"CCF host: ccf-{version}\nPlatform: Virtual\n")
 
-    @pytest.mark.parametrize(("version", "code"), [("6.0.28", 0), ("7.0.0-dev9", 0), ("7.0.0-dev10", 106)])
-    def test_version_flag_alone_is_refused_since_7_0_0_dev10(self, image: Path, version: str, code: int) -> None:
+    @pytest.mark.parametrize(("version", "code"), [("6.0.28", 0), (PRE_RELEASE, 0), ("7.0.0", 106)])
+    def test_version_flag_alone_is_refused_since_7_0_0(self, image: Path, version: str, code: int) -> None:
         (image / "build.json").write_text(json.dumps({"version": version}))
         assert self.run(image, "--version").returncode == code
 

@@ -17,11 +17,11 @@ from ccf_operator.attestation.verifier import Check, Outcome, verify
 from ccf_operator.ccf.response_parsing import Unreadable
 from support.attestation import generated
 from support.attestation.generated import NOW, authority, pem, vcek
-from unit.attestation.real_reports import PRODUCTS, SHARED, needs_real_reports, real
+from support.recorded_node import RECORDINGS
+from unit.attestation.real_reports import PRODUCTS, needs_real_reports, real
 
 NODE = "ab" * 32
 POLICY = parse_policy(generated.POLICY.encode(), "policy")
-RECORDINGS = SHARED / "ccf" / "recordings-dev7.json"
 
 
 @pytest.fixture
@@ -184,9 +184,8 @@ def test_a_malformed_list_of_quotes_is_unreadable(quotes):
         parse_quotes({"quotes": quotes})
 
 
-@pytest.mark.skipif(not RECORDINGS.exists(), reason=f"{RECORDINGS} is absent")
 def test_virtual_quotes_from_real_ccf_verify_against_their_node_ids():
-    recorded = next(x for x in json.loads(RECORDINGS.read_text()) if x["path"].startswith("/gov/service/nodes?"))
+    recorded = next(x for x in RECORDINGS if x["path"].startswith("/gov/service/nodes?"))
     nodes = recorded["answer"]["body"]["value"]
     assert nodes
     for node in nodes:

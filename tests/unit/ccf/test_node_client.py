@@ -9,16 +9,9 @@ import pytest
 from ccf_operator.ccf import node_client
 from ccf_operator.ccf.node_client import RemoveRefused, SnapshotRefused, ask, create_snapshot, remove_row
 from ccf_operator.model.txid import TxID
-from support.recorded_node import RECORDINGS, Answer, from_table, recorded_answers, serve
+from support.recorded_node import MOMENTS, Answer, from_table, recorded_answers, serve
 
 STATE = b'{"node_id":"%s","state":"Pending","last_signed_seqno":0,"startup_seqno":0,"stop_notice":false}'
-MOMENTS = sorted(
-    {
-        (a["moment"], a["node"])
-        for a in RECORDINGS
-        if a["path"] == "/node/state" and a["interface"] == "node-endorsed interface"
-    }
-)
 
 
 @pytest.mark.parametrize(("moment", "node"), MOMENTS)
@@ -42,7 +35,7 @@ async def test_poll_succeeds_for_every_recorded_node_state(tmp_path: Path, momen
         assert (answers.previous_identity_key is None) == (status("/node/service/previous_identity") != 200)
         assert answers.ready_app == (status("/node/ready/app") == 204)
         assert answers.ready_gov == (status("/node/ready/gov") == 204)
-        assert answers.version == "ccf-7.0.0-dev5"
+        assert answers.version == "ccf-7.0.34"
         assert served.connections == 1
 
 

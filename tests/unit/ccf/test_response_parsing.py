@@ -1,14 +1,12 @@
-import json
 import traceback
-from pathlib import Path
 
 import pytest
 
 from ccf_operator.ccf import response_parsing
 from ccf_operator.ccf.governance.parsing import parse_actions
 from ccf_operator.model.txid import TxID, recovered_tx_id
+from support.recorded_node import RECORDINGS
 
-RECORDINGS = json.loads((Path(__file__).parents[2] / "fixtures" / "ccf" / "recordings.json").read_text())
 PARSERS = {
     "/node/state": response_parsing.parse_state,
     "/node/network": response_parsing.parse_network,
@@ -47,15 +45,12 @@ def test_response_with_the_wrong_structure_is_unreadable(path: str, body: object
         PARSERS[path](body)
 
 
-@pytest.mark.parametrize(
-    ("node", "recovered"), [("recover_from_most_complete", TxID(4, 126)), ("recover_from_lagging", TxID(4, 95))]
-)
-def test_recovered_txid_is_parsed_from_a_candidate_that_has_read_its_ledger(node: str, recovered: TxID) -> None:
-    (body,) = recorded("/node/network", "recover node has read its public ledger", node)
+def test_recovered_txid_is_parsed_from_a_candidate_that_has_read_its_ledger() -> None:
+    (body,) = recorded("/node/network", "recover node has read its public ledger", "recover_from_most_complete")
     network = response_parsing.parse_network(body)
     assert (network.service_status, network.recovery_count) == ("Recovering", 1)
     assert network.create_tx_id is not None
-    assert recovered_tx_id(network.create_tx_id) == recovered
+    assert recovered_tx_id(network.create_tx_id) == TxID(4, 35)
     assert network.primary_id is not None
 
 
@@ -75,7 +70,7 @@ def test_a_service_without_quorum_names_no_primary() -> None:
     (network,) = {response_parsing.parse_network(body) for body in recorded("/node/network", moment)}
     (consensus,) = [response_parsing.parse_consensus(body) for body in recorded("/node/consensus", moment)]
     assert (network.service_status, network.primary_id) == ("Open", None)
-    assert (consensus.leadership, consensus.primary_id) == ("Candidate", None)
+    assert (consensus.leadership, consensus.primary_id) == ("PreVoteCandidate", None)
     assert [len(config.nodes) for config in consensus.configs] == [3]
 
 

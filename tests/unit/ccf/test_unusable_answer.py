@@ -14,16 +14,9 @@ from ccf_operator.ccf.unknown_values import unknown_values
 from ccf_operator.ccf.unusable_answer import LONGEST_CODE, LONGEST_MESSAGE, UnusableAnswer
 from ccf_operator.domain.decide import decide
 from model.steps.scenarios import opened
-from support.recorded_node import RECORDINGS, recorded_answers, serve
+from support.recorded_node import MOMENTS, recorded_answers, serve
 
 BUSY = 503, json.dumps({"error": {"code": "TooManyPendingTransactions", "message": "Try\nlater\x1b[2J"}}).encode()
-MOMENTS = sorted(
-    {
-        (one["moment"], one["node"])
-        for one in RECORDINGS
-        if one["path"] == "/node/state" and one["interface"] == "node-endorsed interface"
-    }
-)
 
 
 def codes(answers):

@@ -1,6 +1,5 @@
 import base64
 import hashlib
-import json
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -21,6 +20,7 @@ from ccf_operator.model.identity import (
     key_fingerprint,
     node_id,
 )
+from support.recorded_node import RECORDINGS
 
 FIXTURES = Path(__file__).parents[2] / "fixtures" / "ccf"
 NAME = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "CCF Node")])
@@ -55,7 +55,7 @@ def test_a_service_certificate_of_ccf_parses() -> None:
     pem = (FIXTURES / "ledgers" / "divergent" / "previous_service_cert.pem").read_text()
     recorded = {
         a["answer"]["body"]["service_certificate"]
-        for a in json.loads((FIXTURES / "recordings.json").read_text())
+        for a in RECORDINGS
         if a["path"] == "/node/network" and a["answer"].get("status") == 200
     }
     assert len({key_fingerprint(pem), *map(key_fingerprint, recorded)}) > 1

@@ -21,7 +21,7 @@ from ccf_operator.render.ccf_config import config_json, share_snapshots
 from ccf_operator.render.node_objects import config_map
 from ccf_operator.render.pod import ccf_container
 from simulator.schema import ListOf, MapOf, Null, Open, check, schema_of
-from simulator.versions import Version
+from simulator.versions import PRE_RELEASE, Version
 from support.specs.configuration_keys import keys_in, unknown_keys
 from support.specs.orders import order_of, spec
 
@@ -79,8 +79,7 @@ SPEC: dict[str, Any] = {
 
 RELEASES = [
     *(f"6.0.{patch}" for patch in range(LINES[6].newest.patch + 1)),
-    *(f"7.0.0-dev{build}" for build in range(5, 14)),
-    *(f"7.0.0-rc{candidate}" for candidate in range(3)),
+    PRE_RELEASE,
     *(f"7.0.{patch}" for patch in range(LINES[7].newest.patch + 1)),
 ]
 

@@ -10,7 +10,9 @@ from ccf_operator.ccf.governance.state import MemberState, ProposalState
 from support.recorded_node import RECORDINGS, Answer, from_table, serve
 
 VERSION = "?api-version=2024-07-01"
-RECORDED = {a["path"]: a["answer"]["body"] for a in RECORDINGS if a["method"] == "GET" and "body" in a["answer"]}
+RECORDED = {
+    a["path"]: a["answer"]["body"] for a in RECORDINGS if a["method"] == "GET" and a["answer"].get("status") == 200
+}
 ALICE, BOB, CAROL = ("a" * 64, "b" * 64, "c" * 64)
 OPENING = {"name": "transition_service_to_open", "args": {"next_service_identity": "PEM"}}
 

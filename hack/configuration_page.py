@@ -63,7 +63,7 @@ def _since(releases: Releases) -> str:
     if releases is ALL:
         return ""
     first = releases.first_of(max(LINES))
-    return f", {first} and later" if first is not None else ", 6.x only"
+    return f", {first.major}.{first.minor}.{first.patch} and later" if first is not None else ", 6.x only"
 
 
 def _owned() -> Iterator[str]:

@@ -11,10 +11,13 @@ from ccf_operator.ccf.versions.advisories import END_OF_SUPPORT, OLDEST_RECOMMEN
 from ccf_operator.ccf.versions.capabilities import CAPABILITIES
 from ccf_operator.ccf.versions.configuration_keys import CHANGES
 from ccf_operator.ccf.versions.operator_features import PARSED
-from ccf_operator.ccf.versions.releases import ASSUMED, LINES, NEWEST, Releases
+from ccf_operator.ccf.versions.releases import LINES, NEWEST, Releases
 from ccf_operator.ccf.versions.upgrades import BRIDGE, UPGRADABLE_SINCE, Refusal
+from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.domain.nodes.image_probe import ASKED_AGAIN_WITHIN, MOVED_TAG_INTERVAL
 from hack.written_page import write_page
+
+_NONE = "–"
 
 
 def _minutes(duration: timedelta) -> int:
@@ -36,8 +39,8 @@ _AFTER_LINES = f"""
 Before the operator creates a node from a new image, it probes the image for its CCF version. A short-lived pod runs the
 node's command with `--version --config FILE`. CCF requires the second option, but does not open the file. The operator
 records the result in `status.images`. If an image does not report its version, set `spec.ccfVersion`. If the network
-has already run an image whose version is unknown, the operator
-configures its nodes for {ASSUMED}. Later 7.0 releases accept that configuration.
+has already run an image whose version is unknown, the operator gives its nodes a configuration that every 7.0 release
+accepts.
 
 `status.ccf.version` is the oldest version that any node runs. If no node reports a version, it is the version of the
 image. The version of each node is in `status.nodes[].ccfVersion`.
@@ -102,11 +105,10 @@ can run together and read each other's ledgers. The operator accepts an older re
 - The tag of the nodes' current image was moved to that release, so no other image is available for replacement nodes.
 - You set `spec.rollout.allowDowngrade: true`. The network is then exposed again to the bugs that later releases fixed.
 
-You cannot downgrade to an older major version or to an older pre-release build, for which CCF makes no guarantees.
+You cannot downgrade to an older major version.
 
-Releases after {BRIDGE} ignore the snapshots of 6.0 and of the pre-releases up to 7.0.0-dev11. An
-[upgrade from 6.0](../operate/upgrade-ccf.md#upgrade-from-ccf-6-to-ccf-7) therefore has these steps. For such a
-pre-release, roll out {BRIDGE} and continue with step 4.
+Releases after {BRIDGE} ignore the snapshots of 6.0. An
+[upgrade from 6.0](../operate/upgrade-ccf.md#upgrade-from-ccf-6-to-ccf-7) therefore has these steps:
 
 1. Upgrade all nodes to {UPGRADABLE_SINCE[6]} or later.
 2. Create a new snapshot with the governance action `trigger_snapshot`, or wait for the next one. The snapshot is usable
@@ -136,8 +138,7 @@ _REFUSALS = {
     ),
     Refusal.OLDER_THAN_LEDGER: (
         "A newer major version has written to the ledger or is still running. CCF can read the ledgers of older "
-        "versions, but not those of newer ones. A pre-release build (`dev`, `rc`) cannot follow any newer "
-        "version.",
+        "versions, but not those of newer ones. A pre-release cannot follow any newer version.",
         "Use that newer version or a later one.",
     ),
     Refusal.DOWNGRADE: (
@@ -257,7 +258,7 @@ def page() -> str:
 def _lines() -> Iterator[str]:
     yield f"| before {LINES[min(LINES)].oldest} | Not supported: too old |\n"
     for line in LINES.values():
-        yield f"| {line.oldest} to {line.newest} | Supported |\n"
+        yield f"| {_released(line.oldest)} to {line.newest} | Supported |\n"
         yield f"| later {line.newest.major}.x | Supported, and treated as {line.newest} |\n"
     yield f"| {max(LINES) + 1}.0 and later | Not supported by this operator release |\n"
 
@@ -269,8 +270,9 @@ def _capabilities() -> Iterator[str]:
 
 def _keys() -> Iterator[str]:
     for change in CHANGES:
-        keys = ", ".join(f"`{key}`" for key in change.keys)
-        yield f"| {_first(change.releases)} | {keys} | {change.source} |\n"
+        if any(_span(change.releases, major) != _NONE for major in LINES):
+            keys = ", ".join(f"`{key}`" for key in change.keys)
+            yield f"| {_first(change.releases)} | {keys} | {change.source} |\n"
 
 
 def _first(releases: Releases) -> str:
@@ -280,10 +282,16 @@ def _first(releases: Releases) -> str:
 
 def _span(releases: Releases, major: int) -> str:
     first = releases.first_of(major)
-    if first is None:
-        return "–"
-    end = next((f", before {end}" for end in releases.until if end.major == major), "")
-    return f"{'all' if first <= LINES[major].oldest else first}{end}"
+    end = next((_released(end) for end in releases.until if end.major == major), None)
+    if first is None or _released(first) == end:
+        return _NONE
+    start = "all" if _released(first) == _released(LINES[major].oldest) else _released(first)
+    return f"{start}, before {end}" if end else start
+
+
+def _released(version: CCFVersion) -> str:
+    """Return the number of a release. A pre-release counts as the release that followed it."""
+    return f"{version.major}.{version.minor}.{version.patch}"
 
 
 def main(files: list[str]) -> None:

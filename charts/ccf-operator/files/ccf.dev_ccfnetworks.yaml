@@ -105,7 +105,7 @@ spec:
                 maxLength: 32
                 x-kubernetes-validations:
                 - rule: self.matches(r'^[0-9]{1,4}\.[0-9]{1,4}\.[0-9]{1,4}(-(dev|rc)[0-9]{1,4})?$')
-                  message: Use a CCF release number, such as 7.0.34 or 7.0.0-rc1.
+                  message: Use a CCF release number, such as 7.0.34.
               imagePullPolicy:
                 description: Pull policy of the CCF image. If absent, the Kubernetes default applies.
                 type: string

@@ -652,7 +652,7 @@ PATTERNS: dict[str, str] = {
     pod_settings.SELINUX_LEVEL_PATTERN: "Use an SELinux level, such as s0:c123,c456.",
     pod_additions.VARIABLE_NAME_PATTERN: "Use letters, digits, '_', '-' and '.'. Do not start the name with a digit.",
     spec.TX_ID_PATTERN: "Use a TxID in the form view.seqno, such as 2.345.",
-    spec.CCF_VERSION_PATTERN: "Use a CCF release number, such as 7.0.34 or 7.0.0-rc1.",
+    spec.CCF_VERSION_PATTERN: "Use a CCF release number, such as 7.0.34.",
     confidential.HOST_DATA_PATTERN: "Use a SHA-256 digest of 64 lower-case hexadecimal digits.",
     spec.DNS_SUFFIX_PATTERN: "Use a lower-case DNS name without a leading or trailing dot, such as ccf.internal.",
     exposure.IPV4_RANGE_PATTERN: "Use an IPv4 range in CIDR notation, such as 192.0.2.0/24 or 192.0.2.7/32.",

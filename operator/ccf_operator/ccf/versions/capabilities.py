@@ -84,7 +84,7 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
     Capability.LEDGER_CHUNKS: Row(
         since("7.0.0-dev13"),
         "On an interface that enables `LedgerChunkRead`, `/node/ledger_chunk` serves ledger files.",
-        "#7550, #7650; changelog of 7.0.0-dev13",
+        "#7550, #7650",
     ),
     # Snapshots.
     Capability.TIMED_SNAPSHOTS: Row(

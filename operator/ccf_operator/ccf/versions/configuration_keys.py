@@ -100,7 +100,7 @@ CHANGES: Final[tuple[Change, ...]] = (
     Change(
         _keys("snapshots.backup_fetch", "enabled max_attempts retry_interval target_rpc_interface max_size"),
         since("7.0.0-dev12"),
-        "#7630; changelog of 7.0.0-dev12",
+        "#7630",
     ),
     Change(
         (
@@ -115,7 +115,7 @@ CHANGES: Final[tuple[Change, ...]] = (
     Change(
         _keys("files_cleanup", "max_snapshots max_committed_ledger_chunks interval"),
         since("7.0.0-rc0"),
-        "changelog of 7.0.0-rc0",
+        "changelog",
     ),
     Change(_keys("identity_history_fetch", "max_attempts retry_interval"), since("7.0.4"), "#7922"),
     Change(("jwt.key_refresh_max_response_size",), since("7.0.7"), "#7989"),

@@ -25,7 +25,7 @@ LINES: Final[Mapping[int, Line]] = {
     6: Line(CCFVersion.parse("6.0.0"), CCFVersion.parse("6.0.28")),
     7: Line(CCFVersion.parse("7.0.0-dev5"), CCFVersion.parse("7.0.34")),
 }
-"""The release line of each known major version."""
+"""The release line of each known major version. The manual offers no pre-release, but existing networks run them."""
 
 
 ASSUMED: Final = LINES[7].oldest

@@ -30,7 +30,7 @@ _VERSION: Final = re.compile(
 
 @dataclass(frozen=True, order=True)
 class CCFVersion:
-    """A release of CCF, such as `7.0.0-dev7` or `6.0.28`.
+    """A release of CCF, such as `7.0.34`, or a pre-release, such as `7.0.0-rc1`.
 
     A build from source between two releases counts as the release before it: `build` takes no part in comparisons.
     """
@@ -47,13 +47,13 @@ class CCFVersion:
 
     @classmethod
     def parse(cls, text: str) -> CCFVersion:
-        """Parse a version such as `ccf-7.0.0-dev7`, as `/node/version` and Git tags give it.
+        """Parse a version such as `ccf-7.0.34`, as `/node/version` and Git tags give it.
 
         The `ccf-` prefix and a build suffix are optional. Raises ValueError for any other text.
         """
         match = _VERSION.fullmatch(text.strip())
         if match is None:
-            raise ValueError(f"{text!r} is not a CCF version such as 7.0.34, 7.0.0-rc1 or ccf-7.0.0-dev7")
+            raise ValueError(f"{text!r} is not a CCF version such as 7.0.34 or ccf-7.0.34")
         stage = match["stage"]
         return cls(
             major=int(match["major"]),
@@ -82,7 +82,7 @@ def version_or_none(text: str | None) -> CCFVersion | None:
 def version_in(output: str) -> CCFVersion | None:
     """Return the CCF version in the output of a program's `--version`, or None.
 
-    CCF prints `CCF host: ccf-7.0.0-dev7`, and an application may print more. A number without `ccf-` is ignored,
+    CCF prints `CCF host: ccf-7.0.34`, and an application may print more. A number without `ccf-` is ignored,
     because it may be the application's own version.
     """
     versions = (version_or_none(word.rstrip(",;.")) for word in output.split() if word.startswith("ccf-"))

@@ -1,4 +1,4 @@
-"""Tests when a joiner is trusted, stays pending or aborts (CCF facts §7.1)."""
+"""Tests when a joiner is trusted, stays pending or exits (CCF facts §7.1)."""
 
 import time
 
@@ -6,7 +6,7 @@ import pytest
 
 from ccf_operator.ccf.governance.actions import certificate_time, remove_node, transition_node_to_trusted
 from contract.sandbox import RunningNode, Sandbox, until
-from simulator.exits import ABORT
+from simulator.exits import INTERNAL_ERROR
 
 pytestmark = pytest.mark.extended
 
@@ -37,20 +37,20 @@ async def test_a_joiner_of_an_open_service_waits_for_the_members(sandbox: Sandbo
     first = await _opened(sandbox)
     joiner = await sandbox.join("n1", first)
     await until(lambda: _pending(joiner, first))
-    assert await joiner.state() == "Pending"
+    assert await joiner.state() is None
     await sandbox.propose(first, transition_node_to_trusted(joiner.node.node_id, certificate_time(time.time())))
     await sandbox.serving(joiner)
     assert len((await first.get("/node/consensus"))["details"]["configs"][0]["nodes"]) == 2
 
 
-async def test_joiner_aborts_if_its_address_is_already_registered(sandbox: Sandbox) -> None:
+async def test_joiner_exits_if_its_address_is_already_registered(sandbox: Sandbox) -> None:
     first = await _opened(sandbox)
     ghost = await sandbox.join("ghost", first)
     await until(lambda: _pending(ghost, first))
     ghost.node.kill()
     again = await sandbox.join("n1", first, host=ghost.host)
     ended = await again.node.wait()
-    assert ended.code == ABORT
+    assert ended.code == INTERNAL_ERROR
     assert "NodeAlreadyExists" in ended.reason
 
 
@@ -64,25 +64,25 @@ async def test_address_of_a_removed_pending_node_can_be_reused(sandbox: Sandbox)
     await until(lambda: _pending(again, first))
 
 
-async def test_a_joiner_with_another_services_certificate_aborts(sandbox: Sandbox) -> None:
+async def test_a_joiner_with_another_services_certificate_exits(sandbox: Sandbox) -> None:
     first, other = await sandbox.start("n0"), await sandbox.start("other")
     await sandbox.serving(first)
     joiner = await sandbox.join("n1", first, trusting=other)
-    assert (await joiner.node.wait()).code == ABORT
+    assert (await joiner.node.wait()).code == INTERNAL_ERROR
 
 
-async def test_joiner_aborts_if_its_target_is_a_node_endorsed_interface(sandbox: Sandbox) -> None:
+async def test_joiner_exits_if_its_target_is_a_node_endorsed_interface(sandbox: Sandbox) -> None:
     first = await sandbox.start()
     await sandbox.serving(first)
     joiner = await sandbox.join("n1", first, interface="operator")
-    assert (await joiner.node.wait()).code == ABORT
+    assert (await joiner.node.wait()).code == INTERNAL_ERROR
 
 
 async def test_a_joiner_waits_for_a_target_that_does_not_serve_yet(sandbox: Sandbox) -> None:
     first = await sandbox.start()
     with first.without_signatures():  # its certificate is not committed
         joiner = await sandbox.join("n1", first)
-        assert await joiner.state() == "Pending"
+        assert await joiner.state() is None
     await sandbox.serving(joiner)
 
 
@@ -96,7 +96,7 @@ async def test_node_can_join_through_a_backup(sandbox: Sandbox) -> None:
     assert len((await first.get("/node/consensus"))["details"]["acks"]) == 2
 
 
-async def test_joiner_with_unauthorized_host_data_aborts(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_joiner_with_unauthorized_host_data_exits(sandbox: Sandbox, monkeypatch: pytest.MonkeyPatch) -> None:
     from simulator import quote
 
     first = await sandbox.start()
@@ -109,5 +109,5 @@ async def test_joiner_with_unauthorized_host_data_aborts(sandbox: Sandbox, monke
     finally:
         monkeypatch.undo()
         quote.host_data.cache_clear()
-    assert ended.code == ABORT
+    assert ended.code == INTERNAL_ERROR
     assert "Quote host data is not authorised" in ended.reason

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from ccf_operator.ccf.governance.actions import trigger_snapshot
+from ccf_operator.ccf.governance.actions import trigger_ledger_chunk, trigger_snapshot
 from ccf_operator.domain.volumes.disk_space import LEAST_GROWTH
 from e2e.bench.__main__ import remove, say
 from e2e.harness.client import lengthen_ledger
@@ -91,6 +91,8 @@ def write_tail_after_snapshot(network: Network, tail: int) -> None:
     """Trigger a snapshot, write `tail` bytes, and wait until every volume is verified and has the snapshot."""
     least = propose_snapshot(network)
     fill_ledger(network, tail)
+    # A scrub proves a snapshot only from a closed ledger file, and a short tail closes none.
+    network.consortium.pass_actions(network.interface(network.primary()), [trigger_ledger_chunk()])
     _wait_until_scrubbed(network, OPEN_CHUNK, lambda status: min(_newest_snapshots(status)) >= least)
 
 

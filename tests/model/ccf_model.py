@@ -21,6 +21,7 @@ from ccf_operator.ccf.node_responses import (
     NodeState,
 )
 from ccf_operator.model.txid import TxID
+from model.releases import DEFAULT_VERSION
 from simulator.versions import Behaviour, Version
 
 OPENING, OPEN, RECOVERING, WAITING = "Opening", "Open", "Recovering", "WaitingForRecoveryShares"
@@ -183,8 +184,8 @@ class Process:
     """How many of its last entries it has not passed to the kernel yet."""
     cached_in_vm: int = 0
     """How many unsynced entries are lost with the pod's own VM when the process terminates."""
-    version: str | None = None
-    """The CCF version that it reports. Without one, it behaves like a version before 7.0.0-dev10."""
+    version: str = DEFAULT_VERSION
+    """The CCF version that it runs."""
 
     @property
     def node_id(self) -> str:
@@ -215,7 +216,7 @@ class Process:
         return self.has_write_backlog and not self.leads and self.has(Behaviour.LEDGER_BACKLOG_PUSHES_BACK)
 
     def has(self, behaviour: Behaviour) -> bool:
-        return self.version is not None and _parsed(self.version).has(behaviour)
+        return _parsed(self.version).has(behaviour)
 
     def reaches(self, other: Process) -> bool:
         """Return whether the network delivers its messages to `other`."""
@@ -323,7 +324,7 @@ class Ccf:
         """Whether joiners have snapshots, so that a primary can refuse one that starts before its own."""
         self.started_too_early: list[str] = []
         """The pods of the joiners that it has refused."""
-        self.version: str | None = None
+        self.version = DEFAULT_VERSION
         """The CCF version of new processes, unless their image is one of `RELEASES`."""
 
     # Starting

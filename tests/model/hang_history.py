@@ -15,6 +15,7 @@ from model.checks.member_endpoint import reachable_services
 from model.cloud import CloudKubernetes
 from model.deferred_history import ScrubbedHistory
 from model.governed import GovernedHistory
+from model.releases import DEFAULT_VERSION
 from model.zones import ZonedKubernetes
 from support.specs.effective import effective_spec
 
@@ -37,7 +38,7 @@ class Setup:
     standing_approval: bool = False
     replaces: bool = True
     fences: bool = True
-    version: str | None = None
+    version: str = DEFAULT_VERSION
     """The CCF version that the nodes report. From 7.0.19, a node with a hung disk still responds."""
 
 
@@ -45,13 +46,15 @@ class HangHistory(ScrubbedHistory):
     """A network without an operator member."""
 
     def __init__(self, setup: Setup) -> None:
-        super().__init__(setup.nodes, storage={"durability": setup.durability}, pods={"hostSpread": "Required"})
+        super().__init__(
+            setup.nodes,
+            ccfVersion=setup.version,
+            storage={"durability": setup.durability},
+            pods={"hostSpread": "Required"},
+        )
         zones = ("abc" * 3)[: setup.nodes + setup.spare_hosts]
         self.cluster = (CloudKubernetes if setup.cloud else ZonedKubernetes)(self.ccf, zones, labels.ZONE)
         self.cluster.settings = self.spec.pods
-        if setup.version is not None:
-            self.ccf.version = setup.version
-            self.spec = self.spec.model_copy(update={"ccf_version": setup.version})
         self.setup = setup
         self.counts = Counter[str]()
         self.invariants = HangInvariants()

@@ -67,7 +67,7 @@ from model.checks.status_invariants import (
 from model.consortium import ALICE, Consortium
 from model.joiner_logs import JoinerLogs
 from model.kubernetes_model import IMAGE, IMAGES, PULLED, Kubernetes, Pod, Violation, requested_memory
-from model.releases import RELEASES
+from model.releases import DEFAULT_VERSION, LONE_VERSION, RELEASES
 from model.signs_of_life import Rechecks, SignsOfLife, stop_and_name_as_advised
 from simulator.versions import Behaviour
 from support.required_actions import node_ids_to_remove, nodes_to_trust
@@ -87,6 +87,9 @@ class History:
 
     inputs = INPUTS
 
+    ccf_version = DEFAULT_VERSION
+    """The CCF version of a network with several nodes, unless its spec names one."""
+
     def __init__(self, nodes: int = 3, machines: int = 5, **spec: object) -> None:
         self.volume_snapshots: dict[str, VolumeSnapshotView] = {}
         self.snapshots_become_ready = True
@@ -94,7 +97,7 @@ class History:
             {
                 "nodes": nodes,
                 "image": IMAGE,
-                "ccfVersion": "7.0.0-dev5",
+                "ccfVersion": self.ccf_version if nodes > 1 else LONE_VERSION,
                 "members": [
                     {"name": "alice", "certificate": {"value": "PEM"}, "encryptionPublicKey": {"value": "PEM"}}
                 ],
@@ -107,6 +110,7 @@ class History:
         self.deleting = False
         self.gone = False
         self.ccf = Ccf()
+        self.ccf.version = self.spec.ccf_version or DEFAULT_VERSION
         self.cluster = Kubernetes(self.ccf, machines)
         self.consortium = Consortium()
         self.lists_nodes = True

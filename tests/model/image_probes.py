@@ -6,6 +6,7 @@ from datetime import datetime
 from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.observation import ContainerView, PodView, ProbeOutput, Terminated
 from ccf_operator.model import labels
+from model.releases import DEFAULT_VERSION
 
 
 @dataclass
@@ -23,7 +24,7 @@ class Probe:
 class ImageProbes:
     """The probe pods of a cluster."""
 
-    answers: dict[str, str] = field(default_factory=lambda: {"ccf:7": "CCF host: ccf-7.0.0-dev5\n"})
+    answers: dict[str, str] = field(default_factory=lambda: {"ccf:7": f"CCF host: ccf-{DEFAULT_VERSION}\n"})
     """The output of each image that can be pulled."""
     pods: dict[str, Probe] = field(default_factory=dict)
     made: int = 0

@@ -17,11 +17,14 @@ from model.archive_pods import ArchivePod
 from model.bucket_model import Bucket, Connection
 from model.ccf_model import digest, service_of
 from model.history import History
+from model.releases import LONE_VERSION
 
 _DESTINATION = {"s3": {"bucket": "ledgers", "credentialsSecretRef": {"name": "bucket"}}}
 
 
 class Site(History):
+    ccf_version = LONE_VERSION  # A standby refuses an image that is older than the ledger, whatever its size.
+
     def __init__(self, bucket: Bucket, name: str | None, nodes: int = 3, *, region: str = "", **spec: object) -> None:
         super().__init__(nodes, **spec)
         self.name, self.bucket, self.connection = name, bucket, Connection(bucket)

@@ -15,9 +15,9 @@ from ccf_operator.model.txid import TxID
 from model.world import World
 
 
-def lost_network(nodes: int = 3) -> tuple[World, TxID]:
+def lost_network(nodes: int = 3, **spec: object) -> tuple[World, TxID]:
     """Return a network that has just lost all its nodes, and its last committed TxID."""
-    world = World(nodes=nodes).running()
+    world = World(nodes, **spec).running()
     committed = world.write(5)
     world.kill(*world.living())
     return world, committed
@@ -125,7 +125,8 @@ def test_attempt_continues_if_the_winner_dies_during_decryption() -> None:
 
 
 def test_primary_lost_before_the_opening_commits_leads_to_a_new_attempt() -> None:
-    world, committed = awaiting_members()
+    world, committed = lost_network(ccfVersion="7.0.17")  # In later releases, the next primary repeats the opening.
+    world.settle()
     world.vote()
     world.submit()
     world.settle()

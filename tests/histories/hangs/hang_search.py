@@ -11,6 +11,7 @@ from histories.hangs.hang_events import HANGS, SILENT, apply_hang_events
 from histories.seeded_search import search_seeds, shrink
 from histories.service.events import Event
 from model.hang_history import HangHistory, Setup, network
+from model.releases import OLD_VERSION
 
 _THEMES = (
     tuple(HANGS),
@@ -47,6 +48,7 @@ def _random_setup(random: Random) -> Setup:
         standing_approval=random.random() < 0.4,
         replaces=random.random() < 0.9,
         fences=random.random() < 0.9,
+        version=OLD_VERSION,
     )
 
 

@@ -5,9 +5,10 @@ from histories.hangs.hang_events import apply_hang_events
 from histories.hangs.hang_search import Script, play
 from histories.service.events import event_sequence
 from model.hang_history import Setup, network
+from model.releases import OLD_VERSION
 
 FIRST_DISASTER = [("kill", 22, 2), ("dead host", 7, 3), ("exit", 30, 1), ("run", 1, 3)]
-THREE_HOSTS = Setup(spare_hosts=0, durability="Periodic")
+THREE_HOSTS = Setup(spare_hosts=0, durability="Periodic", version=OLD_VERSION)
 
 
 def test_second_disaster_is_recovered_while_a_host_of_the_first_is_still_down():

@@ -10,6 +10,7 @@ from histories.hangs.hang_search import Script, play, replay, script_of
 from histories.search import SEARCH
 from histories.service.events import event_sequence
 from model.hang_history import Setup
+from model.releases import OLD_VERSION
 
 
 @settings(SEARCH, max_examples=math.ceil(SEARCH.max_examples / 5), phases=[Phase.generate])
@@ -39,7 +40,7 @@ def test_hung_node_gets_no_clients_back_when_it_is_the_last_that_counts_as_servi
     ],
 )
 def test_histories_reach_the_states_that_their_invariants_check(steps, counted):
-    history, error = play(Script(Setup(), event_sequence(*steps)))
+    history, error = play(Script(Setup(version=OLD_VERSION), event_sequence(*steps)))
     assert error is None
     assert history.counts[counted]
 
@@ -60,7 +61,7 @@ def test_history_counts_no_failure_while_a_joiner_waits_for_a_host():
 
 
 def test_administrator_removes_a_hung_process_that_looks_like_a_hung_disk():
-    history, error = play(Script(Setup(spare_hosts=0), event_sequence("hang")))
+    history, error = play(Script(Setup(spare_hosts=0, version=OLD_VERSION), event_sequence("hang")))
     assert error is None
     assert history.counts["administrator rules out a hung disk"]
 
@@ -79,7 +80,9 @@ _REGRESSIONS = {
         patience=2,
     ),
     "cut_off_without_spare_host": Script(Setup(spare_hosts=0), event_sequence("cut off", ("run", 0, 7))),
-    "silent_hung_disk_without_spare_host": Script(Setup(spare_hosts=0), event_sequence("hang disk", ("run", 0, 7))),
+    "silent_hung_disk_without_spare_host": Script(
+        Setup(spare_hosts=0, version=OLD_VERSION), event_sequence("hang disk", ("run", 0, 7))
+    ),
     "loser_on_hung_disk": Script(Setup(spare_hosts=0), event_sequence("hang disk", "hang disk"), patience=2),
     "recovered_node_on_dead_host": Script(
         Setup(), event_sequence(("hang disk", 5, 3), ("reboot", 30, 1), ("run", 0, 1), ("dead host", 17, 0)), patience=2

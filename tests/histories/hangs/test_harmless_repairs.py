@@ -52,11 +52,11 @@ def assert_replaced(history, node):
 @pytest.mark.parametrize(
     ("fault", "durability", "version"),
     [
-        ("hung disk", "Periodic", None),
-        ("hung disk", "Synchronous", None),
+        ("hung disk", "Periodic", "7.0.34"),
+        ("hung disk", "Synchronous", "7.0.34"),
         ("hung disk", "Synchronous", "7.0.18"),
-        ("cut off", "Periodic", None),
-        ("one-way loss", "Periodic", None),
+        ("cut off", "Periodic", "7.0.34"),
+        ("one-way loss", "Periodic", "7.0.34"),
     ],
 )
 def test_node_whose_process_is_not_at_fault_restores_the_quorum_after_a_crash(fault, durability, version):

@@ -246,7 +246,7 @@ def test_node_with_a_hung_disk_loses_its_clients_until_the_disk_returns(durabili
     assert has_clients(history, node)
 
 
-@pytest.mark.parametrize(("version", "is_suspected"), [(OLD, False), (NEW, True), (None, True)])
+@pytest.mark.parametrize(("version", "is_suspected"), [(OLD, False), (NEW, True)])
 def test_disk_of_a_node_that_the_primary_does_not_hear_is_suspected_and_not_reused(version, is_suspected):
     history = network("Synchronous", version=version)
     node = backups(history)[0]

@@ -112,7 +112,7 @@ CASES = [
     Case(awaiting_members, the_winner_is_killed, recoveries=1, attempts=1),
     Case(awaiting_members, the_winner_is_killed_after_the_vote, recoveries=1, attempts=1),
     Case(awaiting_members, the_winner_is_killed_while_the_ledger_is_read, recoveries=1, attempts=1),
-    Case(awaiting_members, the_winner_is_killed_before_the_opening_commits, recoveries=1, attempts=2),
+    Case(awaiting_members, the_winner_is_killed_before_the_opening_commits, recoveries=1, attempts=1),
     # The second attempt finds that the first had not been opened.
     Case(awaiting_members, a_majority_is_killed, recoveries=1, attempts=3),
 ]

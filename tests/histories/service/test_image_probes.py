@@ -21,9 +21,9 @@ def open_and_check(history: History) -> None:
     history.open()
     history.run_to_completion()
     assert_healthy_without_loss(history)
-    assert {record.image_version for record in history.status.nodes} == {"7.0.0-dev5"}
-    assert history.status.ccf == CCFStatus(version="7.0.0-dev5")
-    assert [(one.image, one.version) for one in history.status.images] == [("ccf:7", "7.0.0-dev5")]
+    assert {record.image_version for record in history.status.nodes} == {"7.0.34"}
+    assert history.status.ccf == CCFStatus(version="7.0.34")
+    assert [(one.image, one.version) for one in history.status.images] == [("ccf:7", "7.0.34")]
 
 
 def test_image_is_probed_once_before_the_first_node() -> None:
@@ -79,7 +79,7 @@ def test_network_from_an_operator_without_image_probes_recovers_without_a_probe(
 def test_recovery_probes_a_new_image_before_using_it_when_the_previous_image_is_gone() -> None:
     history = opened()
     history.cluster.spoiled[IMAGES[0]] = "gone"
-    history.cluster.probes.answers[IMAGES[1]] = "CCF host: ccf-7.0.1"
+    history.cluster.probes.answers[IMAGES[1]] = "CCF host: ccf-7.0.35"
     history.spec = history.spec.model_copy(update={"ccf_version": None, "image": "ccf:next"})
     kill(history)
     reconcile_until(history, lambda: history.status.fallback is not None and not history.status.fallback.is_used, 600)

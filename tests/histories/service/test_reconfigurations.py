@@ -116,7 +116,11 @@ def unsigned_vote(*versions: str) -> tuple[History, list[Process]]:
 
     The primary and the joiner have died, so only the new configuration has lost its majority.
     """
-    history = opened(3)
+    history = History(ccfVersion="7.0.24")
+    history.settle()
+    history.open()
+    history.settle()
+    history.write()
     history.spec = history.spec.model_copy(update={"nodes": 4})
     history.generation += 1
     history.settle()

@@ -365,8 +365,8 @@ def opened_with_new_image(image: str) -> GovernedHistory:
     """Return an open network whose spec has just changed to an image that must be probed for its version."""
     history = opened()
     history.cluster.probes.answers |= {
-        NEW: "CCF host: ccf-7.0.1",
-        CRASHING_IMAGE: "CCF host: ccf-7.0.1",
+        NEW: "CCF host: ccf-7.0.34",
+        CRASHING_IMAGE: "CCF host: ccf-7.0.34",
         REFUSED: "CCF host: ccf-9.0.0",
         UNKNOWN: "bank 1.2.3",
     }

@@ -26,7 +26,7 @@ from model.governed import GovernedHistory, opened
 from model.history import INPUTS, History
 from model.kubernetes_model import CRASHING_IMAGE, IMAGE
 from model.steps.running_service import backups, primary, wait
-from model.steps.scenarios import assert_writes_commit, heal_and_assert_healthy, kill, names
+from model.steps.scenarios import assert_writes_commit, heal_and_assert_healthy, kill, names, reconcile_until
 from support.specs.additions import PODS
 from support.specs.effective import effective_spec
 from support.specs.orders import NETWORK, PLATFORM
@@ -224,7 +224,7 @@ def test_recovery_tries_a_new_sidecar_if_ccf_fails_without_it(reconciles: int) -
 def test_failed_node_is_replaced_if_the_spec_fails_without_its_new_sidecar(crashes, image: str) -> None:
     history = CrashingSettings(crashes)
     kill(history, backups(history)[0].pod)
-    edit(history, image=image, ccfVersion="7.0.22", env=[{"name": "AGENT", "value": "1"}])
+    edit(history, image=image, ccfVersion="7.0.35", env=[{"name": "AGENT", "value": "1"}])
     set_sidecar(history, "agent")
     serves_for(history, minutes=15)
     assert history.status.ready_nodes == "3/3"
@@ -234,7 +234,7 @@ def test_failed_node_is_replaced_if_the_spec_fails_without_its_new_sidecar(crash
 def test_recovery_tries_a_needed_sidecar_with_the_previous_image(image: str) -> None:
     history = CrashingSettings(lambda spec: spec.env and not spec.pods.sidecars)
     kill(history)
-    edit(history, image=image, ccfVersion="7.0.22", env=[{"name": "AGENT", "value": "1"}])
+    edit(history, image=image, ccfVersion="7.0.35", env=[{"name": "AGENT", "value": "1"}])
     set_sidecar(history, "agent")
     wait(history, 40)
     recover_without_repairs(history)
@@ -244,7 +244,7 @@ def test_recovery_tries_a_needed_sidecar_with_the_previous_image(image: str) -> 
 def test_recovery_tries_the_new_image_after_the_previous_one_fails_with_and_without_a_sidecar() -> None:
     history = CrashingSettings(lambda spec: spec.image == IMAGE)
     kill(history)
-    edit(history, image="ccf:8", ccfVersion="7.0.22")
+    edit(history, image="ccf:8", ccfVersion="7.0.35")
     set_sidecar(history, "agent")
     wait(history, 40)
     recover_without_repairs(history)
@@ -276,9 +276,8 @@ def test_recovery_tries_a_new_sidecar_if_the_winner_crashes_without_it() -> None
 def test_recovery_keeps_the_image_and_durability_that_joined_before_the_sidecar_was_added() -> None:
     history = opened()
     before = history.trusted()
-    edit(history, image="ccf:8", ccfVersion="7.0.22", storage={"durability": "Synchronous"})
-    while len(history.trusted() - before) < 3:
-        history.reconcile()
+    edit(history, image="ccf:8", ccfVersion="7.0.35", storage={"durability": "Synchronous"})
+    reconcile_until(history, lambda: len(history.trusted() - before) >= 3, passes=600)
     set_sidecar(history, "exporter", MISSING_SECRET)
     wait(history, 10)
     kill(history)

@@ -193,9 +193,7 @@ def _restore_status(sites: TwoSites, site: Site, how: int) -> None:
 def _change_image(sites: TwoSites, site: Site, how: int) -> None:
     """Use an image that cannot be pulled, one that works, or one with an older version of CCF."""
     edits = ({"image": "ccf:missing"}, {"image": IMAGES[1]}, {"image": "ccf:6", "ccf_version": "6.0.0"})
-    site.cluster.probes.answers |= {IMAGES[1]: "CCF host: ccf-7.0.0-dev5\n", "ccf:6": "CCF host: ccf-6.0.0\n"}
-    for pod in (*site.processes(), *sites.other(site).processes()):  # The archive gets its version from the nodes.
-        pod.process.version = "7.0.0-dev5"
+    site.cluster.probes.answers |= {IMAGES[1]: "CCF host: ccf-7.0.34\n", "ccf:6": "CCF host: ccf-6.0.0\n"}
     edit_spec(site, **edits[how % 3])
 
 

@@ -21,7 +21,7 @@ from model.site_history import Site, active_site
 from model.steps.scenarios import is_awaiting_members, kill, reconcile_until
 
 DAY = 86400
-VERSION = "7.0.0-dev5"
+VERSION = "7.0.34"
 with_and_without_version = pytest.mark.parametrize("version", [None, VERSION])
 
 
@@ -140,10 +140,10 @@ def test_image_with_a_stated_version_only_has_to_start(version, container, is_re
 
 def test_standby_refuses_its_image_after_the_idle_active_site_has_upgraded():
     east, west = pair()
-    east.status.service.versions = LedgerVersions(oldest=VERSION, newest="7.0.22", running="7.0.22")
+    east.status.service.versions = LedgerVersions(oldest=VERSION, newest="8.0.0", running="8.0.0")
     run(east, west)
     assert west.status.reason == "ImageRefused"
-    assert "7.0.22" in west.status.next_step
+    assert "8.0.0" in west.status.next_step
     west.archive_pods.clear()
     west.reconcile()
     assert "cannot recover" in image_problem(context(west))

@@ -20,6 +20,7 @@ from model import staging
 from model.ccf_model import Entry, Generation, Process
 from model.history import History
 from model.kubernetes_model import IMAGES
+from model.releases import LONE_VERSION
 from model.steps.running_service import run_for
 
 Scenario = Callable[[], list[str] | None]
@@ -62,8 +63,13 @@ def names(history: History) -> list[str]:
 
 
 def heal_and_assert_healthy(history: History) -> None:
-    """Repair all faults, and check that the network becomes healthy and idle without data loss."""
+    """Repair all faults, and check that the network becomes healthy and idle without data loss.
+
+    Only the ledger of a node that committed alone may need an approval, because that node replies before it writes.
+    """
     history.run_to_completion()
+    if (attempt := history.status.attempt) is not None and 1 in map(len, (attempt.configuration, *attempt.pending)):
+        history.run_to_completion(decides=history.ccf.version != LONE_VERSION)
     assert_healthy_without_loss(history)
 
 
@@ -631,14 +637,14 @@ def members_are_slow() -> None:
 
 
 def an_opening_is_seen_before_it_commits() -> None:
-    """The winner reports Open and dies before that commits. CCF cannot leave this state (CCF facts §8.8)."""
+    """The winner reports Open and dies before that commits. CCF 7.0.17 cannot leave this state (CCF facts §8.8)."""
     history = awaiting_members()
     history.accept()
     history.reconcile()
     leader = history.recovering_leader()
     assert leader is not None
     for process in history.ccf.group(leader):
-        process.slow = True
+        process.slow, process.version = True, "7.0.17"
     history.submit_shares(commit=False)
     history.reconcile()
     history.kill(leader.pod)

@@ -89,8 +89,8 @@ async def template(kubectl: Kubectl, name: Name = None, filename: File = None, c
     write(policy_template.template(spec, version or ASSUMED), Format.YAML)
     if version is None and policy_template.depends_on_version(spec):
         warn(
-            f"The template assumes CCF {ASSUMED.major}, because the version in the image is unknown. Other major "
-            "versions have other arguments. Specify the version with --ccf-version."
+            "The template assumes the newest major version of CCF, because the version in the image is unknown. Other "
+            "major versions have other arguments. Specify the version with --ccf-version."
         )
     images = {"spec.image": spec.image, **{f"the image of sidecar {one.name}": one.image for one in spec.pods.sidecars}}
     for field, image in images.items():

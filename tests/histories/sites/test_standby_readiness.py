@@ -17,6 +17,7 @@ from ccf_operator.domain.presentation.measurements import Sample, measure
 from ccf_operator.model.labels import SAFE_TO_EVICT
 from ccf_operator.model.names import NetworkRef
 from ccf_operator.render.backup_pods import archive_task_pod
+from model.bucket_model import Bucket
 from model.site_history import Site, active_site
 from model.steps.scenarios import is_awaiting_members, kill, reconcile_until
 
@@ -139,11 +140,15 @@ def test_image_with_a_stated_version_only_has_to_start(version, container, is_re
 
 
 def test_standby_refuses_its_image_after_the_idle_active_site_has_upgraded():
-    east, west = pair()
-    east.status.service.versions = LedgerVersions(oldest=VERSION, newest="8.0.0", running="8.0.0")
+    east = Site(Bucket(), "east", 1, ccfVersion="6.0.28")
+    east.run_to_completion()
+    west = Site(east.bucket, "west", 1, standby=True, ccfVersion="6.0.28")
+    run(east, west, west)
+    assert west.status.reason == "Following"
+    east.status.service.versions = LedgerVersions(oldest="6.0.28", newest="7.0.22", running="7.0.22")
     run(east, west)
     assert west.status.reason == "ImageRefused"
-    assert "8.0.0" in west.status.next_step
+    assert "7.0.22" in west.status.next_step
     west.archive_pods.clear()
     west.reconcile()
     assert "cannot recover" in image_problem(context(west))

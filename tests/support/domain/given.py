@@ -87,7 +87,7 @@ def spec(**fields: object) -> EffectiveSpec:
         {
             "nodes": 3,
             "image": "ccf:7",
-            "ccfVersion": "7.0.0-dev5",
+            "ccfVersion": "7.0.0",
             "members": [{"name": "alice", "certificate": {"value": "PEM"}, "encryptionPublicKey": {"value": "PEM"}}],
             "constitution": {"configMapRef": {"name": "constitution"}},
             **fields,

@@ -262,6 +262,8 @@ def test_operator_data_must_be_a_json_object(kubectl: Stub, data: str, code: Exi
 
 def test_the_version_comes_from_the_network(kubectl: Stub, capsys: pytest.CaptureFixture[str], wording) -> None:
     raw = phases.network_object(phases.running())
+    for node in raw["status"]["nodes"]:
+        del node["ccfVersion"]
     kubectl.put("ccfnetworks", raw)
     assert check("--network", "bank") == Exit.NOT_NOW
     for node, version in zip(raw["status"]["nodes"], ["ccf-6.0.28", "ccf-7.0.3", "ccf-6.0.28"], strict=False):

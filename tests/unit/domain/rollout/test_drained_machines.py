@@ -214,7 +214,7 @@ def test_eviction_is_allowed_if_the_image_in_the_spec_is_refused() -> None:
     newer = [one.model_copy(update={"ccf_version": "7.0.20"}) for one in ABC]
     refused = context(
         status(*newer, configuration=configuration("a", "b", "c")),
-        spec=spec(image="ccf:8"),
+        spec=spec(image="ccf:8", ccfVersion="6.0.28"),
         machines={"m-b": machine("m-b", cordoned=True)},
     )
     assert budget_minimum(refused) == 2

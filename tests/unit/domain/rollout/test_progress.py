@@ -109,7 +109,7 @@ def test_rollout_waits_while_a_node_catches_up_or_is_being_stopped() -> None:
 
 
 def test_rollout_waits_if_the_image_is_refused() -> None:
-    newer = [one.model_copy(update={"ccf_version": "7.0.20"}) for one in ABC]
+    newer = [one.model_copy(update={"ccf_version": "8.0.0"}) for one in ABC]
     ctx, _ = roll_out(newer)
     assert (planned(ctx), phase_of(ctx)) == ([], RolloutPhase.WAITING)
 

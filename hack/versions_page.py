@@ -12,7 +12,7 @@ from ccf_operator.ccf.versions.capabilities import CAPABILITIES
 from ccf_operator.ccf.versions.configuration_keys import CHANGES
 from ccf_operator.ccf.versions.operator_features import PARSED
 from ccf_operator.ccf.versions.releases import LINES, NEWEST, Releases
-from ccf_operator.ccf.versions.upgrades import BRIDGE, UPGRADABLE_SINCE, Refusal
+from ccf_operator.ccf.versions.upgrades import BRIDGE, Refusal
 from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.domain.nodes.image_probe import ASKED_AGAIN_WITHIN, MOVED_TAG_INTERVAL
 from hack.written_page import write_page
@@ -107,16 +107,7 @@ can run together and read each other's ledgers. The operator accepts an older re
 
 You cannot downgrade to an older major version.
 
-Releases after {BRIDGE} ignore the snapshots of 6.0. An
-[upgrade from 6.0](../operate/upgrade-ccf.md#upgrade-from-ccf-6-to-ccf-7) therefore has these steps:
-
-1. Upgrade all nodes to {UPGRADABLE_SINCE[6]} or later.
-2. Create a new snapshot with the governance action `trigger_snapshot`, or wait for the next one. The snapshot is usable
-   after the ledger file that contains its digest is closed. A second `trigger_snapshot` closes that file.
-3. Roll out {BRIDGE}. Each node starts from that snapshot or a later one. A 7.0 node that copied the entire ledger would
-   split it into different files than the other nodes.
-4. Roll out {NEWEST}. The rollout waits for a snapshot that was created after the last older node left.
-
+An [upgrade from 6.0](../operate/upgrade-ccf.md#upgrade-from-ccf-6-to-ccf-7) takes two rollouts.
 A recovery with any 7.0 image needs no snapshot and no intermediate release, because no 6.0 nodes remain. This includes
 a restore and the promotion of a standby. The operator gives no node a snapshot that the node would ignore. If there is
 no other snapshot, the candidates replay the whole ledger and the joining nodes copy it, which takes longer.
@@ -219,11 +210,7 @@ _FEATURES = """
 
 A node that enables an interface feature can join only if all other nodes support that feature. The operator therefore
 enables a feature only on nodes that it creates after the last older node has left. A running node keeps its original
-features.
-
-As a result, 7.0 nodes that replaced nodes of 6.0.21 to 6.0.26 lack `SnapshotCreate`. Without an operator member, the
-operator then cannot request snapshots, and backups omit the open ledger file and report `EndsEarly`. To fix this,
-replace the nodes once more with `kubectl ccf replace`. Upgrades from 6.0.27 or later are not affected.
+features. This affects [backups after an upgrade from 6.0](../operate/upgrade-ccf.md#snapshots-and-backups-on-ccf-60).
 
 | Feature | First 6.0 release | First 7.0 release |
 |---|---|---|

@@ -243,7 +243,11 @@ async def test_service_cannot_open_after_its_opening_is_rolled_back_before_7_0_1
     """Both joiners are PartOfNetwork, and the service waits for shares permanently (CCF facts §8.8)."""
     sandbox.build = Build.of("7.0.17")
     leader, joiners = await after_an_unsigned_opening(sandbox)
-    assert [await status(one) for one in joiners] == ["WaitingForRecoveryShares"] * 2
+
+    async def has_rolled_back() -> bool:  # The backup keeps the opening until the new primary replaces it.
+        return [await status(one) for one in joiners] == ["WaitingForRecoveryShares"] * 2
+
+    await until(has_rolled_back)
     assert [await one.state() for one in joiners] == ["PartOfNetwork"] * 2
     with pytest.raises(GovernanceError) as refused:
         await sandbox.submit_shares(leader)

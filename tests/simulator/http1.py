@@ -5,6 +5,7 @@ import contextlib
 import json
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field, replace
+from http.client import responses
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -158,7 +159,8 @@ async def _send_response(
         headers.append(("content-length", str(len(response.body))))
     if response.close:
         headers.append(("connection", "close"))
-    writer.write(peer.send(h11.Response(status_code=response.status, headers=headers)) or b"")
+    reason = responses.get(response.status, "")  # h2load counts no status without it.
+    writer.write(peer.send(h11.Response(status_code=response.status, headers=headers, reason=reason)) or b"")
     if response.body and not head_only and not bodiless:
         writer.write(peer.send(h11.Data(data=response.body)) or b"")
     if head_only or bodiless or response.body or peer.our_state is not h11.DONE:

@@ -13,6 +13,7 @@ from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.stage.fetch_snapshot import SnapshotFetcher
 from contract.sandbox import RunningNode, Sandbox, until
 from contract.services import EVERY_50, another_snapshot, copy_snapshots_to, newest_snapshot, open_service, write
+from contract.versions import LTS
 from simulator.exits import INTERNAL_ERROR, NodeExit
 from simulator.versions import Build
 
@@ -146,7 +147,9 @@ async def _has_signature_after(node: RunningNode, seqno: int) -> bool:
 
 
 @pytest.mark.parametrize("damage", ["a bit", "the end"])
-async def test_joiner_exits_on_a_damaged_snapshot(sandbox: Sandbox, damage: str) -> None:
+async def test_joiner_of_ccf_6_exits_on_a_damaged_snapshot(sandbox: Sandbox, damage: str) -> None:
+    """Later releases skip such a snapshot."""
+    sandbox.build = Build.of(LTS)
     service = await open_service(sandbox)
     _, snapshot = await newest_snapshot(service)
     data = bytearray(snapshot.read_bytes())
@@ -163,10 +166,11 @@ async def test_joiner_exits_on_a_damaged_snapshot(sandbox: Sandbox, damage: str)
 
 async def _join_until_exit(sandbox: Sandbox, name: str, service: RunningNode) -> None:
     joiner = await sandbox.join(name, service)
-    raise await joiner.node.wait()
+    raise await asyncio.wait_for(joiner.node.wait(), 60)
 
 
-async def test_recovery_exits_on_a_snapshot_that_the_previous_identity_does_not_endorse(sandbox: Sandbox) -> None:
+async def test_ccf_6_exits_on_a_snapshot_that_the_previous_identity_does_not_endorse(sandbox: Sandbox) -> None:
+    sandbox.build = Build.of(LTS)
     first = await open_service(sandbox)
     _, snapshot = await newest_snapshot(first)
     other = await sandbox.start("other")
@@ -174,7 +178,7 @@ async def test_recovery_exits_on_a_snapshot_that_the_previous_identity_does_not_
     copy_snapshots_to(sandbox, "again", snapshot)
     certificate = await other.service_certificate()
     recovered = await sandbox.recover("again", certificate, ledger=first.ledger)
-    ended = await recovered.node.wait()
+    ended = await asyncio.wait_for(recovered.node.wait(), 60)
     assert ended.code == 1
     assert "does not endorse" in ended.reason
 

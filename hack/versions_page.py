@@ -184,9 +184,10 @@ _FAULTS = """
 These differences can affect your own settings:
 
 - From 7.0.5, only the node's user can read its files (mode 0600). Every pod that reads a volume must run as that user.
-- From 7.0.7 or earlier, the default of `maxRetriesCount` for an endorsement server is ten instead of three.
+- In CCF 7, the default of `maxRetriesCount` for an endorsement server is ten.
 - From 7.0.17, a node runs one more worker thread than `workerThreads` specifies, or two by default. It can use more
   CPU.
+
 ## CCF bugs with no known fix
 
 | Bug | Source | What the operator does |

@@ -184,7 +184,6 @@ _FAULTS = """
 These differences can affect your own settings:
 
 - From 7.0.5, only the node's user can read its files (mode 0600). Every pod that reads a volume must run as that user.
-- In CCF 7, the default of `maxRetriesCount` for an endorsement server is ten.
 - From 7.0.17, a node runs one more worker thread than `workerThreads` specifies, or two by default. It can use more
   CPU.
 

@@ -20,6 +20,7 @@ from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.actions import certificate_time, transition_node_to_trusted, transition_service_to_open
 from ccf_operator.ccf.governance.messages import Action
 from simulator.config import parse
+from simulator.exits import NodeExit
 from simulator.faults import Faults
 from simulator.node import SimulatedNode
 from simulator.versions import Behaviour, Build
@@ -59,6 +60,10 @@ class RunningNode:
         consensus.suspend_signatures()
         yield
         consensus.resume_signatures()
+
+    async def ended(self) -> NodeExit:
+        """Wait for the node's exit. Raises TimeoutError."""
+        return await asyncio.wait_for(self.node.wait(), 60)
 
     async def ask(self, path: str, *, interface: str = "operator", method: str = "GET", **more: Any) -> httpx.Response:
         """Send one request on a new connection. Raises httpx.TransportError."""

@@ -31,7 +31,7 @@ async def test_extracted_failure_message_has_the_ledger_write_error(
     running = await sandbox.start()
     await sandbox.activate(running)
     running.node.fail(FULL)
-    message = failure_in((await running.node.wait()).output)
+    message = failure_in((await running.ended()).output)
     assert reason in message
     assert suggests_full_disk(message)
 

@@ -49,7 +49,7 @@ async def test_joiner_exits_if_its_address_is_already_registered(sandbox: Sandbo
     await until(lambda: _pending(ghost, first))
     ghost.node.kill()
     again = await sandbox.join("n1", first, host=ghost.host)
-    ended = await again.node.wait()
+    ended = await again.ended()
     assert ended.code == INTERNAL_ERROR
     assert "NodeAlreadyExists" in ended.reason
 
@@ -68,14 +68,14 @@ async def test_a_joiner_with_another_services_certificate_exits(sandbox: Sandbox
     first, other = await sandbox.start("n0"), await sandbox.start("other")
     await sandbox.serving(first)
     joiner = await sandbox.join("n1", first, trusting=other)
-    assert (await joiner.node.wait()).code == INTERNAL_ERROR
+    assert (await joiner.ended()).code == INTERNAL_ERROR
 
 
 async def test_joiner_exits_if_its_target_is_a_node_endorsed_interface(sandbox: Sandbox) -> None:
     first = await sandbox.start()
     await sandbox.serving(first)
     joiner = await sandbox.join("n1", first, interface="operator")
-    assert (await joiner.node.wait()).code == INTERNAL_ERROR
+    assert (await joiner.ended()).code == INTERNAL_ERROR
 
 
 async def test_a_joiner_waits_for_a_target_that_does_not_serve_yet(sandbox: Sandbox) -> None:
@@ -105,7 +105,7 @@ async def test_joiner_with_unauthorized_host_data_exits(sandbox: Sandbox, monkey
     quote.host_data.cache_clear()
     try:
         joiner = await sandbox.join("n1", first)
-        ended = await joiner.node.wait()
+        ended = await joiner.ended()
     finally:
         monkeypatch.undo()
         quote.host_data.cache_clear()

@@ -54,7 +54,7 @@ async def test_simulator_recovers_a_ledger_to_the_same_state_as_a_real_node(sand
 async def test_simulator_aborts_on_the_same_ledgers_as_a_real_node(sandbox: Sandbox, name: str) -> None:
     try:
         node = await sandbox.recover("r0", _previous(name), ledger=_ledger(name))
-        ended = await node.node.wait()
+        ended = await node.ended()
     except NodeExit as early:
         ended = early
     assert UNREADABLE[name] == {"node_process": "EXIT -6"}

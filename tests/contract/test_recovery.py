@@ -272,7 +272,7 @@ async def test_corrupt_committed_chunk_aborts_the_node_during_private_recovery(s
     chunk.write_bytes(damaged)
     (winner,) = await recovering(sandbox, old, previous, joiners=0)
     await sandbox.submit_shares(winner)
-    ended = await winner.node.wait()
+    ended = await winner.ended()
     assert ended.code == ABORT
     assert "Private recovery did not reach public ledger seqno" in ended.reason
 

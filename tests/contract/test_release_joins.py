@@ -107,7 +107,7 @@ async def test_joiner_of_a_recovery_exits_with_a_snapshot_of_an_unrelated_servic
     await newest.open(stranger)
     copy_snapshots_to(newest, "joiner", (await another_snapshot(newest, stranger))[1])
     recovered, _ = await recovering(newest, "recovered", await open_service(newest))
-    ended = await (await newest.join("joiner", recovered)).node.wait()
+    ended = await (await newest.join("joiner", recovered)).ended()
     assert (ended.code, "Failed to verify startup snapshot" in ended.reason) == (INTERNAL_ERROR, True)
 
 

@@ -92,7 +92,7 @@ async def test_node_started_from_a_snapshot_refuses_a_joiner_with_an_older_start
     await sandbox.serving(recovered)
     assert (await recovered.get("/node/state"))["startup_seqno"] == seqno
     late = await sandbox.join("late", recovered)
-    ended = await late.node.wait()
+    ended = await late.ended()
     assert ended.code == INTERNAL_ERROR
     assert "StartupSeqnoIsOld" in ended.reason
 
@@ -166,7 +166,7 @@ async def test_joiner_of_ccf_6_exits_on_a_damaged_snapshot(sandbox: Sandbox, dam
 
 async def _join_until_exit(sandbox: Sandbox, name: str, service: RunningNode) -> None:
     joiner = await sandbox.join(name, service)
-    raise await asyncio.wait_for(joiner.node.wait(), 60)
+    raise await joiner.ended()
 
 
 async def test_ccf_6_exits_on_a_snapshot_that_the_previous_identity_does_not_endorse(sandbox: Sandbox) -> None:
@@ -178,7 +178,7 @@ async def test_ccf_6_exits_on_a_snapshot_that_the_previous_identity_does_not_end
     copy_snapshots_to(sandbox, "again", snapshot)
     certificate = await other.service_certificate()
     recovered = await sandbox.recover("again", certificate, ledger=first.ledger)
-    ended = await asyncio.wait_for(recovered.node.wait(), 60)
+    ended = await recovered.ended()
     assert ended.code == 1
     assert "does not endorse" in ended.reason
 

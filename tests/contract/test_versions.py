@@ -195,7 +195,7 @@ class TestJoining:
         if version == FIRST:
             await sandbox.serving(joiner)
         else:
-            assert (await joiner.node.wait()).code == INTERNAL_ERROR
+            assert (await joiner.ended()).code == INTERNAL_ERROR
 
     @pytest.mark.parametrize("version", [FIRST, LATEST])
     async def test_unresponsive_pending_nodes_expire_since_7_0_16(self, sandbox: Sandbox, version: str) -> None:
@@ -400,7 +400,7 @@ class TestRecovery:
         copy_snapshots_to(sandbox, "third", snapshot)
         third = await sandbox.recover("third", certificate, ledger=second.ledger)
         if version == LTS:
-            assert (await third.node.wait()).code == 1
+            assert (await third.ended()).code == 1
         else:
             await sandbox.serving(third)
             assert (await third.get("/node/network"))["recovery_count"] == 2
@@ -456,7 +456,7 @@ class TestSignMode:
         await sandbox.propose(service, add_virtual_host_data(quote.host_data(dual)))
         joiner = await sandbox.join("n1", service, build=dual)
         if mode is LedgerSignMode.COSE_ONLY:
-            ended = await joiner.node.wait()
+            ended = await joiner.ended()
             assert (ended.code, "Dual signing mode" in ended.reason) == (INTERNAL_ERROR, True)
         else:
             await until(lambda: is_pending(service, joiner))

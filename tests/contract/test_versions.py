@@ -266,6 +266,7 @@ async def test_stop_notice_makes_the_primary_hand_over_since_7_0_0(sandbox: Sand
 
 async def test_backup_fetches_new_snapshots_when_backup_fetch_is_enabled(sandbox: Sandbox) -> None:
     sandbox.build = Build.of(LATEST)
+    sandbox.election_timeout = 30  # A busy host must not cause an election, which could make the backup the primary.
     service = await service_with_snapshots(sandbox, "SnapshotRead")
     fetch = {"enabled": True, "target_rpc_interface": "primary", "retry_interval": "100ms", "max_attempts": 50}
     backup = await sandbox.join("n1", service, fetches=True, snapshots={"tx_count": 50, "backup_fetch": fetch})

@@ -64,7 +64,9 @@ async def test_pod_creation_delayed_past_a_recovery_does_not_start_a_second_node
             names.append(call.json["metadata"]["name"])
             held.set()
             await arrive.wait()
-        elif held.is_set():  # after its request times out, the first operator also cleans up
+        elif held.is_set() and writes_status(call):  # it would choose a winner without waiting for its request
+            await world.watch.until("the first of its name", lambda s: names[0] in s.pod_uids)
+        elif held.is_set():  # the first operator also cleans up
             await keep_its_configuration(call)
 
     async def keep_its_configuration(call: Call) -> None:

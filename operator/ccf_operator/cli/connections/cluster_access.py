@@ -288,6 +288,6 @@ def _unreachable(why: str) -> Failure:
     return Failure(
         Exit.UNREACHABLE,
         f"The plugin cannot reach a CCF node: {why}",
-        "Retry in a moment, or use --connectivity forward to connect through the API server. The 'status' command "
-        "shows the state of the nodes.",
+        "Retry in a moment. Without a route to the pods, you need the permission to create pods/portforward. "
+        "The 'status' command shows the state of the nodes.",
     )

@@ -12,7 +12,7 @@ from ccf_operator.domain.governance.recovery_threshold import default_threshold
 from ccf_operator.member.governance_checks import why_agents_refuse
 from ccf_operator.model.plurals import counted
 
-_ACKNOWLEDGE = "Ask more recovery members to acknowledge the service state."
+_ACKNOWLEDGE = "Ask more recovery members to acknowledge the service state with the 'ack' command."
 
 
 @dataclass(frozen=True)

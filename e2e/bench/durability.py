@@ -63,7 +63,7 @@ def measure(
         if "bursts" in parts:
             yield from overload.measure_bursts(environment, size, writes, burst_seconds)
         if "refusals" in parts:
-            yield from overload.measure_refusals(environment, size)
+            yield from overload.measure_refusals(environment, size, burst_seconds)
         if "long-burst" in parts:
             yield from overload.measure_long_burst(environment, size)
 

@@ -82,12 +82,12 @@ def _is_overloaded(status: dict[str, Any]) -> bool:
     return any(one["reason"] == ObstacleReason.OVERLOADED for one in status.get("obstacles", ()))
 
 
-def measure_refusals(environment: Environment, size: int) -> Iterator[str]:
+def measure_refusals(environment: Environment, size: int, seconds: int) -> Iterator[str]:
     """Count the refusals at half of the rate that the disks sustain."""
     with _recommended(environment, {"snapshots": {"timeInterval": "10s"}}) as network:
         for one in (size, LARGE, HUGE):
-            rate = send(network, Load(one, 15)).throughput / 2
-            result = send(network, Load(one, 30, rate))
+            rate = send(network, Load(one, seconds // 2)).throughput / 2
+            result = send(network, Load(one, seconds, rate))
             yield f"{rate:.1f} values of {one} bytes a second, with snapshots: {_describe(result)}"
             if one == size:
                 yield f"the same during a rollout: {dict(answers_during_rollout(network, rate, size))}"

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 import pytest
 
 from e2e.bench import __main__ as recoveries
-from e2e.bench import archive, backup, cached_ledger, client_outage, durability, footprint, long_ledger
+from e2e.bench import archive, backup, cached_ledger, client_outage, durability, footprint, long_ledger, overload
 from e2e.cluster import disk_limits
 from e2e.harness.faults import LocalCluster
 
@@ -127,4 +127,22 @@ def test_bench_durability_reports_bursts_with_both_limits(environment):
     assert_reports(
         durability.measure(environment, ["bursts"], size=500, writes=200, burst_seconds=2),
         *(f"^{whose} limits, {result}" for whose in ("the operator's", "CCF's") for result in results),
+    )
+
+
+@pytest.mark.usefixtures("_disk_limits")
+def test_bench_durability_reports_refusals_and_a_long_burst(environment, monkeypatch):
+    # The operator reports an overload only after it has lasted for a minute.
+    monkeypatch.setattr(overload, "_is_overloaded", lambda _status: True)
+    monkeypatch.setattr(overload, "LONG_BURST_SECONDS", 4)
+
+    assert_reports(
+        durability.measure(environment, ["refusals", "long-burst"], size=500, writes=200, burst_seconds=4),
+        *(
+            rf"^{NUMBER} values of {size} bytes a second, with snapshots: {POSITIVE} accepted"
+            for size in (500, overload.LARGE, overload.HUGE)
+        ),
+        rf"^the same during a rollout: .*{POSITIVE}",
+        rf"^burst of 4 s: {POSITIVE} accepted",
+        rf"^every node and all {POSITIVE} recorded commits remain",
     )

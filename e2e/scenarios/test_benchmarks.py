@@ -135,12 +135,15 @@ def test_bench_durability_reports_refusals_and_a_long_burst(environment, monkeyp
     # The operator reports an overload only after it has lasted for a minute.
     monkeypatch.setattr(overload, "_is_overloaded", lambda _status: True)
     monkeypatch.setattr(overload, "LONG_BURST_SECONDS", 4)
+    # A flood of large values keeps the simulator so busy that it holds an election.
+    monkeypatch.setattr(overload, "LARGE", 600)
+    monkeypatch.setattr(overload, "HUGE", 700)
 
     assert_reports(
         durability.measure(environment, ["refusals", "long-burst"], size=500, writes=200, burst_seconds=4),
         *(
             rf"^{NUMBER} values of {size} bytes a second, with snapshots: {POSITIVE} accepted"
-            for size in (500, overload.LARGE, overload.HUGE)
+            for size in (500, 600, 700)
         ),
         rf"^the same during a rollout: .*{POSITIVE}",
         rf"^burst of 4 s: {POSITIVE} accepted",

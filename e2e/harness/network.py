@@ -474,7 +474,9 @@ class Network:
 
     def _runs(self, status: dict[str, Any], recoveries: int) -> bool:
         ready = status.get("readyNodes") == f"{self.nodes}/{self.nodes}"
-        return status.get("phase") == "Running" and status.get("recoveries") == recoveries and ready
+        # While clients write, a new node can serve before the operator has seen it catch up.
+        joined = all(record.get("joinedAt") for record in status.get("nodes", ()) if record.get("serving"))
+        return status.get("phase") == "Running" and status.get("recoveries") == recoveries and ready and joined
 
     def open_after(self, moment: datetime) -> str:
         """Return the time from `moment` until the last recovery opened the service, for the list of measurements."""

@@ -76,7 +76,8 @@ def roll_out_to_a_new_host(bank: Network) -> None:
     replaced = bank.volume_of(old)  # A request to replace a node also sets its volume aside.
     StatusScreen(bank).run(f"kubectl ccf replace {bank.name} {old} -n {bank.kubectl.namespace}")
     bank.wait_for("the node is replaced", lambda _: old not in bank.trusted(), within=NEW_HOST_SECONDS)
-    status = _wait_until_whole(bank)
+    _wait_until_whole(bank)
+    status = bank.wait_for("a volume is set aside", lambda it: any("setAside" in one for one in it["volumes"]))
     assert [event["message"] for event in bank.events() if event["reason"] in ("JoinFailed", "RolloutStopped")] == []
     assert [volume["name"] for volume in status["volumes"] if "setAside" in volume] == [replaced]
     assert bank.volumes() == volumes

@@ -39,9 +39,9 @@ SELECTION = $(SELECTION_$(SUITE))
 SELECTION_OR_DEFAULT = $(or $(SELECTION),$(if $(SLICE),,not extended))
 # TEST_SECONDS=n replaces the time limit that pyproject.toml sets for each test.
 PYTEST = $(BIN)/pytest --junitxml=$(RESULTS)/$@.xml $(if $(TEST_SECONDS),-o faulthandler_timeout=$(TEST_SECONDS))
-# The simulation can run at the lowest priority, and a scenario can wait for others.
+# The simulation can run at the lowest priority, and a scenario can wait for others or build the autoscaler.
 simulation: TEST_SECONDS = 4800
-e2e e2e-ccf: TEST_SECONDS = 2400
+e2e e2e-all e2e-ccf: TEST_SECONDS = 3600
 soak e2e-gitops: TEST_SECONDS = 43200
 # Tests start Python hundreds of times. Without the bytecode cache, each start would recompile the project.
 unexport PYTHONDONTWRITEBYTECODE

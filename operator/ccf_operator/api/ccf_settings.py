@@ -326,8 +326,8 @@ class LedgerSignatures(ApiModel):
         default=5000,
         ge=1,
         le=1_000_000,
-        description="Maximum number of transactions between two signatures. A `Synchronous` node of CCF 7.0.19 or "
-        "later signs at least every 100, unless you set `consensus.maxUncommittedTxCount`.",
+        description="Maximum number of transactions between two signatures. A node also signs at least four times "
+        "within `consensus.maxUncommittedTxCount`, if you or the operator set that limit.",
     )
     delay: Duration = Field(
         default=Duration("1000ms"), description="Maximum time between a transaction and the next signature."

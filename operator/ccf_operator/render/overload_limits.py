@@ -9,6 +9,7 @@ whole rest of the ledger again. A lower limit would multiply the primary's reads
 These values are not defaults of the spec, because a changed default would replace the nodes of every network.
 """
 
+import math
 from dataclasses import dataclass
 
 from ccf_operator.ccf.versions.capabilities import Capability, supports
@@ -17,8 +18,9 @@ from ccf_operator.render.node_spec import NodeOrder
 UNCOMMITTED_TRANSACTIONS = 400
 """Two seconds of work for a disk that syncs 200 times a second."""
 
-SIGNATURE_INTERVAL = 100
-"""A transaction stays uncommitted until the next signature, so several signatures must fit within that count."""
+SIGNATURES_WITHIN_LIMIT = 4
+"""A transaction stays uncommitted until the next signature, so several signatures must fit within any limit. Otherwise,
+a node admits only its limit for each `ledgerSignatures.delay`."""
 
 
 @dataclass(frozen=True)
@@ -34,5 +36,7 @@ def overload_limits(order: NodeOrder) -> OverloadLimits:
     spec = order.spec
     count, interval = spec.consensus.max_uncommitted_tx_count, spec.ledger_signatures.tx_count
     if count is None and order.is_synchronous and supports(order.version, Capability.BACKPRESSURE_OF_SLOW_DISKS):
-        return OverloadLimits(UNCOMMITTED_TRANSACTIONS, min(interval, SIGNATURE_INTERVAL))
+        count = UNCOMMITTED_TRANSACTIONS
+    if count:
+        interval = min(interval, math.ceil(count / SIGNATURES_WITHIN_LIMIT))
     return OverloadLimits(count, interval)

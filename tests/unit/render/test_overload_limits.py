@@ -38,7 +38,7 @@ def test_node_that_does_not_wait_for_its_disk_keeps_the_defaults(durability):
 @pytest.mark.parametrize(
     ("fields", "expected"),
     [
-        ({"consensus": {"maxUncommittedTxCount": 10000}}, (10000, 5000, None)),
+        ({"consensus": {"maxUncommittedTxCount": 40000}}, (40000, 5000, None)),
         ({"consensus": {"maxUncommittedTxCount": 0}}, (0, 5000, None)),
         ({"memory": {"circuitSize": "16MB"}}, (400, 100, "16MB")),
         ({"ledgerSignatures": {"txCount": 10}}, (400, 10, None)),
@@ -46,3 +46,9 @@ def test_node_that_does_not_wait_for_its_disk_keeps_the_defaults(durability):
 )
 def test_value_in_the_spec_wins(fields, expected):
     assert limits(**fields) == expected
+
+
+@pytest.mark.parametrize("durability", ["Synchronous", "Periodic"])
+@pytest.mark.parametrize(("limit", "interval"), [(1, 1), (400, 100), (800, 200), (2000, 500), (10000, 2500)])
+def test_node_signs_four_times_within_the_limit_in_the_spec(durability, limit, interval):
+    assert limits(durability=durability, consensus={"maxUncommittedTxCount": limit}) == (limit, interval, None)

@@ -185,7 +185,7 @@ These differences can affect your own settings:
 
 - From 7.0.5, only the node's user can read its files (mode 0600). Every pod that reads a volume must run as that user.
 - From 7.0.17, a node runs one more worker thread than `workerThreads` specifies, or two by default. It can use more
-  CPU.
+  CPU. A new node of a one-node network runs one, unless you set `workerThreads`.
 
 ## CCF bugs with no known fix
 
@@ -198,6 +198,9 @@ snapshot. | #8043 | `stage` provides the snapshot and verifies it against the le
 | A snapshot that is created during a rekey may be impossible to decrypt. | #3796, which is still open although #3797 \
 was meant to fix it | The operator has no ledger secret, so it cannot detect this. It retries a failed candidate \
 without a snapshot. It does not do so for a joining node. |
+| A rekey while clients write can produce an entry that nothing decrypts. | CCF facts §14.10 | The operator \
+[stops the primary](../runbooks/clients-failing.md#the-message-names-a-rekey), and gives the node of a one-node network \
+one worker. |
 | `trigger_snapshot` may fail before the service is open. | #6469 | The operator proposes it only to open services. |
 | A request for a ledger file may be redirected to a node that no longer exists (*inferred*). | #7550 | The operator \
 does not follow redirects to other nodes. It queries each node directly. |

@@ -48,6 +48,8 @@ class Entry:
     """False if no signature follows it directly. The next signed entry then signs it too."""
     snapshot_by: str | None = None
     """The CCF version of the primary, if it created a snapshot at this entry."""
+    is_undecryptable: bool = False
+    """Whether a rekey raced with a write, so that the primary encrypted it with the wrong secret."""
 
 
 Log = list[Entry]
@@ -139,6 +141,12 @@ class Process:
     """Whether its messages to its peers are lost."""
     rejects_entries: bool = False
     """Whether it replies to the primary but accepts no entry (CCF facts §14.6). It still votes."""
+    logs_refusals: bool = False
+    """Whether it has just logged that it cannot decrypt an entry."""
+    logged_secrets: frozenset[int] = frozenset()
+    """The seqnos of the new ledger secrets in its log."""
+    has_one_worker: bool = False
+    """Whether the thread that waits for its disk is also the only one that answers requests."""
     has_too_many_uncommitted: bool = False
     """Whether clients keep it at `consensus.max_uncommitted_tx_count`. The entries that it admitted still commit."""
     has_write_backlog: bool = False
@@ -202,7 +210,7 @@ class Process:
     @property
     def is_blocked(self) -> bool:
         """Whether all of its threads hang."""
-        return self.frozen or (self.waits_for_disk and self.written_before_hang is None)
+        return self.frozen or (self.waits_for_disk and (self.written_before_hang is None or self.has_one_worker))
 
     @property
     def is_overloaded(self) -> bool:
@@ -296,6 +304,11 @@ class Process:
         if self.has(Behaviour.COMMITS_BEFORE_RECONFIGURATION) and self.log[seqno - 1].signed:
             return [nodes for since, nodes in self.active() if since <= seqno]
         return [nodes for _, nodes in self.active()]
+
+    def decryptable_part(self) -> Log:
+        """Return the entries that this primary's followers accept."""
+        log = self.log
+        return next((log[:n] for n in range(self.commit, len(log)) if log[n].is_undecryptable), log)
 
     def nodes(self) -> frozenset[str]:
         return self.active()[-1][1] if self.active() else frozenset()
@@ -440,14 +453,15 @@ class Ccf:
         def listens(process: Process) -> bool:
             return process.runs and leader.reaches(process) and not process.ignores_primary
 
-        reached = list(filter(listens, self.processes.values()))
+        reached, accepted = list(filter(listens, self.processes.values())), leader.decryptable_part()
         for follower in reached if to is None else list(filter(listens, to)):
             if follower.node_id not in known or follower.slow or follower.view > leader.view:
                 continue
             if follower.rejects_entries:
                 follower.view, follower.primary, follower.leads = leader.view, None, False
                 continue
-            follower.take(leader.log[: follower.gets])
+            follower.take(accepted[: follower.gets])
+            follower.logs_refusals = len(accepted) < min(len(leader.log), follower.gets)
             follower.view, follower.primary, follower.leads = leader.view, leader.node_id, False
         self._commit(leader)
         leader.acks = self._acks(leader)
@@ -514,6 +528,13 @@ class Ccf:
 
     def create_snapshot(self, leader: Process) -> None:
         leader.append(Entry(leader.view, self._new("snapshot"), snapshot_by=leader.version))
+        self.spread(leader)
+
+    def rekey(self, leader: Process, *, races: bool) -> None:
+        """Replace the ledger secret. A race needs a second worker (CCF facts §14.10)."""
+        leader.append(Entry(leader.view, self._new("rekey"), is_undecryptable=races and not leader.has_one_worker))
+        leader.logged_secrets |= {len(leader.log) + 1}
+        leader.append(Entry(leader.view, self._new("write")))
         self.spread(leader)
 
     def begin_reading(self, leader: Process, ticks: int) -> None:

@@ -69,6 +69,7 @@ from model.joiner_logs import JoinerLogs
 from model.kubernetes_model import IMAGE, IMAGES, PULLED, Kubernetes, Pod, Violation, requested_memory
 from model.releases import DEFAULT_VERSION, LONE_VERSION, RELEASES
 from model.signs_of_life import Rechecks, SignsOfLife, stop_and_name_as_advised
+from model.stall_logs import StallLogs
 from simulator.versions import Behaviour
 from support.required_actions import node_ids_to_remove, nodes_to_trust
 from support.specs.effective import effective_spec
@@ -161,6 +162,7 @@ class History:
         self.invariants = Invariants()
         self.rechecks = Rechecks()
         self.joiner_logs = JoinerLogs()
+        self.stall_logs = StallLogs()
         self.signs_of_life = SignsOfLife()
         self.watched_since: datetime | None = None
         self._observed_at = self.now
@@ -226,7 +228,8 @@ class History:
             operator=OperatorView(pods=len(running), networks=2, unreached_since=self.cut_off_since),
         )
         logs = self.joiner_logs.latest(self.cluster, observation)
-        observation = replace(observation, probes={**observation.probes, **logs})
+        stall_logs = self.stall_logs.latest(self.cluster, observation)
+        observation = replace(observation, probes={**observation.probes, **logs}, stall_logs=stall_logs)
         return self._with_governance(with_machines(observation, machines))
 
     def _with_governance(self, observation: Observation) -> Observation:
@@ -561,6 +564,15 @@ class History:
         self.ccf.write(leader, followers)
         self.record_committed(leader)
         self.check()
+
+    def rekey(self, *, races: bool = True) -> None:
+        """Rekey an open service while a client writes. The plugin refuses that on a sole node with several workers."""
+        leader = self.leader()
+        if leader is None or status_of(leader.log[: leader.commit]) != OPEN:
+            return
+        if leader.has_one_worker or all(len(nodes) > 1 for _, nodes in leader.active()):
+            self.ccf.rekey(leader, races=races)
+            self.record_committed(leader)
 
     def append_uncommitted(self, name: str, count: int) -> None:
         """Append writes that can never commit, as a partitioned primary does until it steps down."""

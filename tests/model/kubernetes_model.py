@@ -819,6 +819,7 @@ class Kubernetes:
         assert pod.process is not None
         self.machines[pod.machine or ""].cached.append(disk)
         pod.process.version = RELEASES.get(pod.image, pod.process.version)
+        pod.process.has_one_worker = bool(pod.record.has_one_worker)
         pod.process.cached_in_vm = self.cached_in_vms if pod.record.own_vm else 0
         pod.process.replies_before_writing = Version.parse(pod.record.image_version or "6.0.0") >= _EARLY_REPLIES
         if pod.image == CRASHING_IMAGE:
@@ -1045,6 +1046,7 @@ class Kubernetes:
             generation=pod.record.generation,
             runtime_class=pod.runtime_class,
             own_vm=bool(pod.record.own_vm),
+            has_one_worker=bool(pod.record.has_one_worker),
             durability=pod.durability,
             syncer=ContainerView(running=pod.seen.running) if pod.has_sync_container else None,
         )

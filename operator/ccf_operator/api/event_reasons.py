@@ -39,6 +39,7 @@ class EventReason(StrEnum):
     NODE_RETURNED = "NodeReturned"
     OPERATOR_MEMBER_SIGNS = "OperatorMemberSigns"
     REFUSED = "Refused"
+    REKEY_STALLED = "RekeyStalled"
     UNEXPECTED_ANSWER = "UnexpectedAnswer"
 
     # Volumes.

@@ -81,6 +81,8 @@ class StopReason(OpenEnum):
     """The members removed the node from the service."""
     GONE = "Gone"
     """The node has terminated and is not part of the service."""
+    REKEY_STALLED = "RekeyStalled"
+    """The node is the primary, and the other nodes cannot decrypt its entries since a rekey."""
     FENCED = "Fenced"
     """A recovery needs the node's volume."""
     EXCLUDED = "Excluded"
@@ -434,6 +436,11 @@ class NodeRecord(StatusModel):
         default=None,
         alias="ownVM",
         description="True if the pod has its own VM. Any termination can then lose the node's last writes.",
+    )
+    has_one_worker: bool | None = Field(
+        default=None,
+        description="True if the node runs only one worker thread. A rekey then cannot race with a write, but the "
+        "node stops responding while its disk hangs. It is fixed when the node is planned.",
     )
     durability: NodeDurability | None = Field(
         default=None, description="When the node's ledger reaches the disk. Absent if nothing syncs it."

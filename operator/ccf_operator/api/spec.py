@@ -710,8 +710,8 @@ class CCFNetworkSpec(ApiModel):
         default=None,
         ge=0,
         le=64,
-        description="Number of threads that process requests in addition to the main thread. This setting is "
-        "experimental in CCF.",
+        description="CCF's `worker_threads`. From CCF 7.0.17, a node runs one more worker than this. The default is 1, "
+        "or 0 for a new node while `nodes` is 1. Earlier releases default to 0.",
     )
     ignore_first_sigterm: bool = Field(
         default=False,

@@ -115,6 +115,17 @@ class ProbeOutput:
 
 
 @dataclass(frozen=True)
+class StallLog:
+    """What a node's log shows while commits are stalled. The defaults mean that it has shown nothing so far."""
+
+    has_refusal: bool = False
+    """Whether a backup has just failed to decrypt an entry."""
+    new_secrets: frozenset[int] = frozenset()
+    """The seqnos from which the primary's new ledger secrets apply."""
+    is_unreadable: bool = False
+
+
+@dataclass(frozen=True)
 class NotReady:
     """The kubelet's explanation of why a pod is not Ready, and when that began."""
 
@@ -202,6 +213,7 @@ class PodView:
     """The suffix of the name that a node publishes, or None if it publishes its name in cluster DNS."""
     own_vm: bool = False
     """Whether a node's pod has its own VM."""
+    has_one_worker: bool = False
     durability: Durability = Durability.NONE
     """The durability that a node's pod was created for."""
     syncer: ContainerView | None = None
@@ -684,6 +696,8 @@ class Observation:
     """The last report of each running `sync` container, by pod name."""
     probes: Mapping[str, ProbeOutput] = field(default_factory=dict)
     """The logs of terminated image probe pods, and of refused or unidentified joiners, by pod UID."""
+    stall_logs: Mapping[str, StallLog] = field(default_factory=dict)
+    """What the logs have shown since commits stalled, by node name."""
     join_ports: Mapping[str, JoinPort] | None = None
     """The last probe of each node, by name, or None if the operator creates no NetworkPolicies."""
     is_disposable: bool = False

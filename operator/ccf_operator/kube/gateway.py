@@ -47,6 +47,7 @@ Confirm = Callable[[], Awaitable[None]]
 
 _LOG_START_BYTES = 64 << 10
 _LOG_END_BYTES = 4 << 20
+_LINE_BYTES = 400
 
 _METADATA_ONLY = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1"
 _LIST_OF_METADATA = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1"
@@ -237,11 +238,15 @@ class Gateway(ApiRequests):
         """Return the pod, or None if it does not exist."""
         return await self.find("Pod", namespace, name)
 
-    async def read_log(self, namespace: str, pod: str, container: str, last_lines: int | None = None) -> str:
+    async def read_log(
+        self, namespace: str, pod: str, container: str, last_lines: int | None = None, last_seconds: int | None = None
+    ) -> str:
         """Return the start of a container's log, or its last lines. Raises Forbidden without permission to read it."""
         query = {"container": container, "limitBytes": str(_LOG_START_BYTES)}
         if last_lines is not None:
-            query |= {"tailLines": str(last_lines), "limitBytes": str(_LOG_END_BYTES)}
+            query |= {"tailLines": str(last_lines), "limitBytes": str(max(_LOG_END_BYTES, last_lines * _LINE_BYTES))}
+        if last_seconds is not None:
+            query["sinceSeconds"] = str(last_seconds)
         _, content = await self._fetch(
             "GET",
             resource_path("Pod", namespace, pod, "log"),

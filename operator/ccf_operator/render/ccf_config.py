@@ -176,7 +176,7 @@ def _variables(order: NodeOrder) -> dict[str, Any]:
         "jwt": _with_milliseconds(spec.jwt, "key_refresh_interval"),
         "log_format": spec.log_format.value if spec.log_format is not LogFormat.TEXT else None,
         "hands_over": order.hands_over if spec.ignore_first_sigterm else None,
-        "worker_threads": spec.worker_threads,
+        "worker_threads": 0 if record.has_one_worker else spec.worker_threads,
         "idle_connection_ms": _milliseconds(spec.idle_connection_timeout),
         "client_connection_ms": _milliseconds(spec.client_connection_timeout),
         "tick_ms": _milliseconds(spec.tick_interval),

@@ -84,6 +84,7 @@ def pod(order: NodeOrder) -> dict[str, Any]:
                 **({labels.JOIN_TARGET: record.join_target} if record.join_target is not None else {}),
                 **({labels.DNS_SUFFIX: record.dns_suffix} if record.dns_suffix is not None else {}),
                 **({labels.OWN_VM: "true"} if record.own_vm else {}),
+                **({labels.ONE_WORKER: "true"} if record.has_one_worker else {}),
                 **({labels.DURABILITY: spec.durability.value} if spec.durability is not Durability.NONE else {}),
             },
             "finalizers": [labels.POD_FINALIZER],

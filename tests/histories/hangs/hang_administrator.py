@@ -12,7 +12,7 @@ from ccf_operator.model.names import NODE_PORT, OPERATOR_PORT
 from histories.hangs.hang_events import reconnect
 from histories.service.load_events import end_overload
 from histories.service.power_events import UNSYNCED
-from model.checks.hang_invariants import commits, participants
+from model.checks.hang_invariants import commits, is_stalled_by_rekey, participants
 from model.governed import may_give_up
 from model.hang_history import POLL, HangHistory
 from model.kubernetes_model import Violation
@@ -191,6 +191,14 @@ def _delete_pods(history: HangHistory, advice: str) -> bool:
     return bool(pods)
 
 
+def _evict_primary(history: HangHistory, advice: str) -> bool:
+    """The advice can depend on a rekey, of which the administrator knows."""
+    leader = history.leader()
+    if leader is None or f"/pods/{leader.pod}/eviction" not in advice or not is_stalled_by_rekey(leader):
+        return False
+    return not history.cluster.pods[leader.pod].deleting and history.evict(leader.pod)
+
+
 def _add_hosts(history: HangHistory, advice: str) -> bool:
     """Add a host to each zone for a pod that is reported as unschedulable. That is tried once for each pod."""
     if not history.requires_action(ActionKind.REMOVE_OBSTACLE) and "Add one" not in advice:
@@ -259,6 +267,7 @@ _STEPS = {
     "stops and names nodes": lambda history, advice: stop_and_name_as_advised(history),
     "checks hosts": _check_hosts,
     "deletes pods": _delete_pods,
+    "evicts the primary": _evict_primary,
     "adds hosts": _add_hosts,
     "resumes the rollout": _resume_rollout,
     "excludes volumes": _exclude_volumes,

@@ -160,6 +160,12 @@ def _burst(history, pick, how):
     burst(history, seconds=WAIT * (1 + how % 5), has_slow_backup=pick % 2 == 1)
 
 
+def _rekey(history, pick, how):
+    """Three in four rekeys race with a write. In one of four, the operator cannot read the logs."""
+    history.stall_logs.are_readable = pick % 4 != 3
+    history.rekey(races=how % 4 != 3)
+
+
 SILENT = {
     "hang": _set("frozen"),
     "hang disk": _on_working_node(lambda history, pod: history.hang_disk(pod.name)),
@@ -180,6 +186,7 @@ _HARMLESS = {
     "until removal": _run_until(lambda status: any(record.stop is StopReason.RETIRED for record in status.nodes)),
     "until attempt": _run_until(lambda status: status.attempt is not None),
     "until winner": _run_until(lambda status: status.attempt is not None and status.attempt.winner is not None),
+    "until stop": _run_until(lambda status: any(record.stop is StopReason.REKEY_STALLED for record in status.nodes)),
     "until proposal": _until_proposal,
     "outlast deadline": _outlast_start_deadline,
     "run briefly": lambda history, pick, how: history.run(WAIT / 2),
@@ -191,6 +198,7 @@ _HANDLERS = {
     **_HARMLESS,
     "exit": _on_working_node(lambda history, pod: history.kill(pod.name)),
     "burst": _burst,
+    "rekey": _rekey,
     "hide": _set("mute"),
     "slow sync": _on_working_node(_delay_sync),
     "miss answer": _miss_answer,

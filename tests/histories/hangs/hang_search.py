@@ -117,6 +117,16 @@ def _burst(random: Random) -> list[tuple[str, ...]]:
     return [("burst",), fault, ("burst",), ("burst", "exit", "end hangs", "run"), ("run briefly",)]
 
 
+def _rekey(random: Random, nodes: int) -> list[tuple[str, ...]]:
+    """Return a plot in which a rekey races with a write, and another fault precedes, meets or follows its stall."""
+    fault, moment = ("exit", "new image", "slow", "crash operator", *HANGS), ("pass", "run briefly", "until stop")
+    before = [fault, ("write",), ("rekey",), ("run",), ("end hangs", "run")]
+    during = [("write",), ("rekey",), moment, fault, ("run",)]
+    repeated = [("rekey",), ("until stop",), moment, ("rekey",), ("run",)]
+    lost_majority = [("write",), ("rekey",), moment, *[("exit",)] * (nodes // 2 + 1), ("run",)]
+    return random.choice([before, during, during, repeated, lost_majority])
+
+
 def _interrupted_recovery(random: Random, nodes: int) -> list[tuple[str, ...]]:
     """Return a plot in which a recovery is aborted at any moment. The quorum loss is real, or wrongly declared."""
     moment, abort = ("pass", "passes", "run briefly", "until winner"), ("abort", "abort and resume", "abort and resume")
@@ -148,6 +158,8 @@ def script_of(seed: int) -> Script:
         plot = _overload(random)
     if seed % 20 == 6:
         plot = _burst(random)
+    if seed % 20 in (16, 18):
+        plot = _rekey(random, setup.nodes)
     if random.random() < 0.25:
         plot += [("run",), *_random_plot(random, setup.nodes)]
     for _ in range(random.randrange(4)):

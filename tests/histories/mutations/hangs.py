@@ -7,7 +7,7 @@ from typing import Any
 from ccf_operator.api.node_status import AbsenceCause
 from ccf_operator.api.spec import RecoveryMode
 from ccf_operator.domain.nodes.durability import is_sync_stuck
-from ccf_operator.domain.observation import SyncReport
+from ccf_operator.domain.observation import StallLog, SyncReport
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.quorum.stuck_quorum import updated_stuck_quorum
 from ccf_operator.domain.quorum.survivors import nodes_without_answer
@@ -33,6 +33,10 @@ def _stalled_joiner(name: str, **parameters: Any) -> UnitTest:
 
 def _traffic(name: str, **parameters: Any) -> UnitTest:
     return UnitTest("histories.hangs.test_hung_traffic", name, parameters)
+
+
+def _rekey(name: str, **parameters: Any) -> UnitTest:
+    return UnitTest("histories.hangs.test_rekey_stalls", name, parameters)
 
 
 MUTATIONS = (
@@ -453,5 +457,51 @@ MUTATIONS = (
         "domain.quorum.traffic.seconds_until_hung",
         lambda _context: None,
         _traffic("test_reconcile_that_the_operator_schedules_removes_the_traffic"),
+    ),
+    Mutation(
+        49,
+        "the primary is stopped without an uncommitted rekey",
+        "domain.quorum.rekey_stall._has_uncommitted_rekey",
+        lambda *_: True,
+        _rekey("test_refusals_after_a_committed_rekey_keep_the_primary"),
+    ),
+    Mutation(
+        49,
+        "the primary is stopped although its backups are only slow",
+        "domain.quorum.rekey_stall._log",
+        lambda context, _record: StallLog(True, frozenset({context.status.high_water_mark.tx_id.seqno + 1})),
+        _rekey("test_slow_backups_after_a_good_rekey_keep_their_primary"),
+    ),
+    Mutation(
+        49,
+        "the primary is stopped although the others are no majority",
+        "domain.quorum.rekey_stall._can_take_over",
+        lambda *_: True,
+        _rekey("test_primary_stays_while_a_pending_configuration_needs_it"),
+    ),
+    Mutation(
+        49,
+        "a backup that lacks a commit counts toward that majority",
+        "domain.quorum.rekey_stall._holds",
+        lambda *_: True,
+        _rekey("test_primary_stays_while_the_other_nodes_cannot_take_over", fault="behind"),
+    ),
+    Mutation(
+        49,
+        "a second primary is stopped for the same commit",
+        "domain.quorum.rekey_stall._was_another_primary_stopped",
+        lambda *_: False,
+        _rekey("test_only_one_primary_is_stopped_for_one_commit"),
+    ),
+    Mutation(
+        38,
+        "a node with one worker is expected to respond while its disk hangs",
+        "domain.nodes.durability.may_respond_with_hung_disk",
+        lambda _record: True,
+        UnitTest(
+            "histories.hangs.test_one_worker",
+            "test_only_a_sole_node_gets_one_worker_by_default",
+            {"nodes": 1, "spec": {}, "expected": True},
+        ),
     ),
 )

@@ -29,7 +29,13 @@ def participants(history) -> set[str]:
 def commits(history, without: frozenset[str] = frozenset()) -> bool:
     """Return whether the service would commit a write, even without the nodes with these IDs."""
     leader = history.leader()
-    return leader is not None and _is_quorum(leader, participants(history) - without)
+    if leader is None or is_stalled_by_rekey(leader):
+        return False
+    return _is_quorum(leader, participants(history) - without)
+
+
+def is_stalled_by_rekey(leader: Process) -> bool:
+    return leader.decryptable_part() != leader.log
 
 
 def _is_quorum(process: Process, voters: set[str]) -> bool:
@@ -46,6 +52,8 @@ class HangInvariants(Invariants):
         """The keys of the services that were fenced on a timer."""
         self._removed: set[str] = set()
         """The IDs of the nodes that CCF has listed as removable."""
+        self._stalled_primaries: set[str] = set()
+        """The IDs of the primaries that were stopped after a rekey. Other nodes can fail before they terminate."""
         self._undisturbed_attempt: int | None = None
         """The attempt that fenced on a timer, unless a fault has happened since."""
         self._hung_since: dict[str, datetime] = {}
@@ -74,6 +82,7 @@ class HangInvariants(Invariants):
         if self._begins_timed_fencing(history):
             self._committing_service_is_not_fenced(history)
         self._timed_fencing_needs_no_approval(history)
+        self._primary_is_stopped_only_for_a_rekey(history)
         self._running_nodes_keep_their_records(history)
         self._removed_nodes_do_not_serve(history)
         self._working_nodes_do_not_count_as_absent(history)
@@ -85,9 +94,12 @@ class HangInvariants(Invariants):
     # Timed fencing
 
     def rule_2_needed_nodes_are_not_stopped(self, history, name, uid, known) -> None:
-        """Allow timed fencing, which was checked when it was recorded. A delayed request cannot be withdrawn."""
+        """Allow the stops that were checked when they were recorded. A delayed request cannot be withdrawn."""
         record = known.node(name)
-        if record is None or record.stop is not StopReason.FENCED or known.service.public_key not in self._timed_out:
+        if record is not None and record.stop is StopReason.REKEY_STALLED:
+            if known is history.status:
+                _check_primary_can_be_spared(history, name)
+        elif record is None or record.stop is not StopReason.FENCED or known.service.public_key not in self._timed_out:
             super().rule_2_needed_nodes_are_not_stopped(history, name, uid, known)
         elif known is history.status and commits(history) and record.node_id in participants(history):
             raise Violation(f"{name} is fenced while its service commits")
@@ -132,6 +144,15 @@ class HangInvariants(Invariants):
             raise Violation(f"a timed fencing needs an approval: {attempt.possible_loss}")
         if attempt.winner is not None:
             history.counts["timed fencing, then a winner without a further fault"] += 1
+
+    # Stalled rekeys
+
+    def _primary_is_stopped_only_for_a_rekey(self, history) -> None:
+        for record in history.status.live_nodes():
+            if record.stop is StopReason.REKEY_STALLED and self._nodes[record.name].stop is None:
+                history.counts["primary stopped after a rekey"] += 1
+                self._stalled_primaries.add(record.node_id)
+                _check_primary_can_be_spared(history, record.name)
 
     # Repairs do no harm
 
@@ -209,7 +230,7 @@ class HangInvariants(Invariants):
 
     def rule_22_the_operator_takes_no_majority_away(self, history) -> None:
         """The operator may stop a removable node, even if a survivor that lags still has it in its configuration."""
-        self._ended_by_operator -= self._removed
+        self._ended_by_operator -= self._removed | self._stalled_primaries
         super().rule_22_the_operator_takes_no_majority_away(history)
 
     def _record_removals(self, history) -> None:
@@ -279,6 +300,18 @@ class HangInvariants(Invariants):
             record = history.status.node(pod.name)
             if record is not None and record.stop is StopReason.RETIRED and SERVICE_LABELS & pod.labels.keys():
                 raise Violation(f"a Service selects {pod.name} after its removal")
+
+
+def _check_primary_can_be_spared(history, name: str) -> None:
+    primary = history.ccf.processes[name]
+    if not primary.alive:
+        return
+    if not primary.leads or not is_stalled_by_rekey(primary):
+        raise Violation(f"{name} is stopped for a rekey that has not stalled it")
+    committed = primary.log[: primary.commit]
+    others = (node for node in history.ccf.processes.values() if node.runs and node is not primary)
+    if not _is_quorum(primary, {node.node_id for node in others if node.log[: primary.commit] == committed}):
+        raise Violation(f"{name} is stopped for a rekey, although the other nodes cannot take over")
 
 
 def _seems_responsive(history, pod) -> bool:

@@ -98,6 +98,8 @@ def _lost_after(original: History, commands: list[str]) -> set[Entry]:
 def _run(history: History, command: str) -> None:
     words = shlex.split(re.sub(r"-n \S+", "", command))
     match words:
+        case ["echo", manifest, "|", "kubectl", "create", "--raw", *_]:
+            history.evict(json.loads(manifest)["metadata"]["name"])
         case ["echo", manifest, *_]:
             _create_decision(history, CCFRecoveryDecisionSpec.model_validate(json.loads(manifest)["spec"]))
         case ["kubectl", "ccf", "recovery", ("abort" | "resume") as action, _]:

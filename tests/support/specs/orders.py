@@ -10,6 +10,7 @@ from ccf_operator.api.service_status import ServiceStatus
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.default_durability import EffectiveSpec
 from ccf_operator.domain.nodes.durability import planned_durability
+from ccf_operator.domain.nodes.workers import gets_one_worker
 from ccf_operator.domain.observation import MemberFiles, PolicyInputs, SpecReferences
 from ccf_operator.inputs.security_policy import host_data_of
 from ccf_operator.model import names
@@ -88,6 +89,7 @@ def order_of(command: Command, /, **changes: Any) -> NodeOrder:
     """Return the order for one node with this command. `changes` apply to the spec."""
     wanted, planned = spec(**changes), status(command)
     planned.nodes[0].durability = planned_durability(wanted)
+    planned.nodes[0].has_one_worker = gets_one_worker(wanted) or None
     if (interval := wanted.snapshots.time_interval) is not None:
         planned.nodes[0].snapshot_interval_ms = milliseconds(interval)
     inputs = replace(INPUTS, policy=PolicyInputs({host_data_of(POLICY): POLICY})) if wanted.is_confidential else INPUTS

@@ -240,14 +240,14 @@ async def watch_three_nodes(tmp_path: Path, change: dict[str, Answer]) -> tuple[
             return await changed, requests
 
 
-async def test_checks_for_stalls_add_two_requests_to_four_polls(tmp_path: Path) -> None:
-    expected = {"/node/commit": 12, "/node/consensus": 12, "/node/state": 1, "/node/metrics": 1}
+async def test_checks_for_stalls_add_three_requests_to_the_first_four_polls(tmp_path: Path) -> None:
+    expected = {"/node/commit": 12, "/node/consensus": 12, "/node/state": 2, "/node/metrics": 1}
     assert await watch_three_nodes(tmp_path, {}) == (False, expected)
 
 
 @pytest.mark.parametrize(
     ("change", "polls"),
-    [(acks(age=30_000), 1), (acks(seqno=9), 2), (signed(12), 4), (sessions(20), 4)],
+    [(acks(age=30_000), 1), (acks(seqno=9), 2), (signed(12), 2), (sessions(20), 4)],
     ids=["old ack", "ack below the mark", "uncommitted signature", "connection limit"],
 )
 async def test_fault_that_changes_no_opinion_requests_a_reconcile(tmp_path: Path, change, polls) -> None:

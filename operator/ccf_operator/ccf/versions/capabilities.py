@@ -145,7 +145,8 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
     Capability.RESPONDS_WITH_HUNG_DISK: Row(
         since("7.0.19"),
         "A node whose disk hangs still answers `/node` requests, but sends nothing to its peers. The operator "
-        "therefore suspects the disk of a node that the primary does not hear. Earlier releases stop responding.",
+        "therefore suspects the disk of a node that the primary does not hear. A node with only one worker, or "
+        "of an earlier release, stops responding.",
         "#8405; `src/host/ledger_subsystem.h`, `src/host/node_connections.h`",
     ),
     # Ledgers.

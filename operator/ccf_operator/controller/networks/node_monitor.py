@@ -43,7 +43,7 @@ when the network becomes idle, so it also detects a hung node within 5 s."""
 MARK_AGE = timedelta(seconds=60)
 """The maximum age of the high-water mark in the status while the service commits transactions."""
 POLLS_PER_STALL_CHECK = 4
-"""How many polls share one check for a stall. A stall is reported only after a minute, so the check can be rare."""
+"""How many polls share one check for a stall. The first poll that finds no new commit checks too."""
 
 _UNUSABLE = (*CONNECTION_FAILURES, UnexpectedNodeId, response_parsing.Unreadable)
 
@@ -104,7 +104,8 @@ class NodeMonitor:
                 self.poll_sidecars()
                 if not all(await asyncio.gather(*(self._is_unchanged(node, network) for node in nodes))):
                     return False
-                if next(polls) % POLLS_PER_STALL_CHECK == 0 and await _may_be_stalled(nodes):
+                is_check_due = next(polls) % POLLS_PER_STALL_CHECK == 0
+                if await _may_be_stalled(nodes, is_check_due=is_check_due):
                     return False
         return True
 
@@ -147,7 +148,7 @@ class NodeMonitor:
         try:
             async with asyncio.timeout(ANSWER_SECONDS):
                 tx_id = response_parsing.parse_commit(await node.ask("/node/commit"))
-                node.has_advanced, node.tx_id = tx_id != node.tx_id, tx_id
+                node.track_commit(tx_id)
                 if not node.has_advanced and len(network.nodes) == 1:
                     self.polled(True)
                     return True  # A single node has no peers to disagree with, and its ledger has not grown.
@@ -163,10 +164,13 @@ class NodeMonitor:
         return opinion(consensus) == node.steady.opinion and node.track_acks(consensus, network.mark.tx_id)
 
 
-async def _may_be_stalled(nodes: list[_MonitoredNode]) -> bool:
+async def _may_be_stalled(nodes: list[_MonitoredNode], *, is_check_due: bool) -> bool:
     """Return whether a reconcile must look for a stall. For a healthy network, this takes at most two requests."""
     try:
-        return await _has_waiting_signature(nodes) or await _are_all_full(nodes)
+        if is_check_due:
+            return await _has_waiting_signature(nodes) or await _are_all_full(nodes)
+        # Clients wait until the operator has ended the stall of a rekey (rule 49).
+        return any(node.has_just_paused for node in nodes) and await _has_waiting_signature(nodes)
     except _UNUSABLE:
         return True
 
@@ -202,6 +206,8 @@ class _MonitoredNode:
     tx_id: TxID | None = None
     has_advanced: bool = False
     """Whether the last poll changed `tx_id`."""
+    has_just_paused: bool = False
+    """Whether the poll before it did, and the last one did not."""
     behind: frozenset[str] = frozenset()
     """The peers whose acknowledgements were below the high-water mark in the last poll."""
 
@@ -209,6 +215,11 @@ class _MonitoredNode:
         """Open the connection unless it is open. Raises one of `_UNUSABLE`."""
         async with asyncio.timeout(CONNECT_SECONDS):
             await self.connection.open()
+
+    def track_commit(self, tx_id: TxID) -> None:
+        """Record the TxID that the node has just reported as committed."""
+        self.has_just_paused = self.has_advanced and tx_id == self.tx_id
+        self.has_advanced, self.tx_id = tx_id != self.tx_id, tx_id
 
     def track_acks(self, consensus: ConsensusDetails, mark: TxID) -> bool:
         """Return whether the primary hears from all its peers, and none was below the mark in two polls in a row.

@@ -48,6 +48,7 @@ from ccf_operator.controller.observe.pod_times import PodTimes
 from ccf_operator.controller.observe.probe_reader import ProbeReader
 from ccf_operator.controller.observe.reachability import Reachability
 from ccf_operator.controller.observe.stage_poller import StagePoller
+from ccf_operator.controller.observe.stall_log_reader import StallLogReader
 from ccf_operator.controller.observe.sync_poller import SyncPoller
 from ccf_operator.controller.operator_member import OperatorMember
 from ccf_operator.domain.cluster.deletions import may_be_going
@@ -82,12 +83,14 @@ from ccf_operator.domain.observation import (
     RequestFailure,
     ShareReport,
     SpecReferences,
+    StallLog,
     VolumeSnapshotView,
 )
 from ccf_operator.domain.obstacles.kubernetes_events import awaited_volumes
 from ccf_operator.domain.obstacles.services import why_unusable
 from ccf_operator.domain.protection.policy_check import nodes_to_probe
 from ccf_operator.domain.protection.unopened_service import unopened_service
+from ccf_operator.domain.quorum.rekey_stall import logs_to_read
 from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapshots
 from ccf_operator.domain.requeue import WAITING
 from ccf_operator.domain.restore.drill import with_drill
@@ -183,6 +186,7 @@ class Observer:
         self._default_class_reader = DefaultClassReader(gateway.create_in_dry_run, notify)
         self._fixed_size_reader = FixedSizeReader(gateway.expand_claim_in_dry_run, notify)
         self._probe_reader = ProbeReader(gateway.read_log, notify)
+        self._stall_log_reader = StallLogReader(gateway.read_log, notify)
         self.reachability = reachability or Reachability()
         self._clock = clock
         self._volumes: dict[str, tuple[float, PersistentVolumeView | None]] = {}
@@ -326,6 +330,7 @@ class Observer:
             archive_reports={name: it for name, pod in pods.items() if (it := self._archive_reports.get(pod.uid))},
             namespace_terminating=namespace_terminating,
             probes=self._logs(replace(partial, now=now, pods=pods)),
+            stall_logs=self._stall_logs(replace(partial, now=now, pods=pods)),
             events=self._event_reader.latest(network.namespace, _stuck(partial, pods)),
             default_classes=self._default_class_reader.latest(partial),
             fixed_size_claims=self._fixed_size_reader.latest(partial),
@@ -351,6 +356,10 @@ class Observer:
             maybe_refused=[] if is_virtual(observation.spec) else stuck_joiners,
             unidentified=[record.name for record in joiners_to_read(ReadOnlyContext(observation, status))],
         )
+
+    def _stall_logs(self, observation: Observation) -> dict[str, StallLog]:
+        wanted = logs_to_read(ReadOnlyContext(observation, observation.status))
+        return self._stall_log_reader.latest(observation.namespace, wanted)
 
     def _join_ports(self, observation: Observation) -> dict[str, JoinPort] | None:
         if not self._creates_policies:

@@ -111,13 +111,12 @@ def is_sync_stuck(context: ReadOnlyContext, record: NodeRecord) -> bool:
 def may_respond_with_hung_disk(record: NodeRecord) -> bool:
     """Return whether a node's responses prove nothing about its disk. That includes a node of an unknown version."""
     version = version_or_none(record.ccf_version)
-    return version is None or supports(version, Capability.RESPONDS_WITH_HUNG_DISK)
+    return not record.has_one_worker and (version is None or supports(version, Capability.RESPONDS_WITH_HUNG_DISK))
 
 
 def is_silenced_by_hung_disk(record: NodeRecord) -> bool:
     """Return whether a hung disk makes a node look like a hung process. That includes a node of an unknown version."""
-    version = version_or_none(record.ccf_version)
-    return version is None or not supports(version, Capability.RESPONDS_WITH_HUNG_DISK)
+    return version_or_none(record.ccf_version) is None or not may_respond_with_hung_disk(record)
 
 
 def _failed(known: NodeDurability, message: str) -> NodeDurability:

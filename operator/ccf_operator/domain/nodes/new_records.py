@@ -13,6 +13,7 @@ from ccf_operator.domain.default_durability import EffectiveSpec
 from ccf_operator.domain.nodes.durability import planned_durability
 from ccf_operator.domain.nodes.join_interface import endpoints_to_close
 from ccf_operator.domain.nodes.preferred_hosts import preferred_host
+from ccf_operator.domain.nodes.workers import gets_one_worker
 from ccf_operator.domain.spec_digests import pod_spec_digest, revision_digest, storage_digest
 from ccf_operator.domain.staging_pods import staging_for
 from ccf_operator.model import names
@@ -40,6 +41,7 @@ def new_node(context: ReadOnlyContext, volume: VolumeRecord, command: Command, s
         dns_suffix=spec.dns_suffix,
         awaits_dns=True if spec.dns_suffix is not None and command is Command.JOIN else None,
         own_vm=spec.is_confidential or None,
+        has_one_worker=gets_one_worker(spec) or None,
         durability=planned_durability(spec, context.status.nodes),
         closed_endpoints=endpoints_to_close(context.status, version),
         planned_at=context.now,

@@ -26,6 +26,7 @@ from ccf_operator.domain.nodes.image_refusals import candidate_refusal, first_no
 from ccf_operator.domain.nodes.liveness import is_running_unheard
 from ccf_operator.domain.nodes.operator_isolation import is_isolated
 from ccf_operator.domain.nodes.records import receives_traffic
+from ccf_operator.domain.quorum.rekey_stall import find_refused_entries
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.quorum.stalls import reported_stall
 from ccf_operator.domain.recovery.awaited_joiners import awaited_joiners
@@ -238,7 +239,10 @@ class Facts:
 
     @property
     def has_copying_voter(self) -> bool:
-        """Whether an uncommitted configuration has a node that has not caught up. Commits may have to wait for it."""
+        """Whether an uncommitted configuration has a node that is catching up. Commits may have to wait for it."""
+        refused = find_refused_entries(self.context, self.service)
+        if refused is not None and refused.is_logged:
+            return False  # No node gets past an entry that it cannot decrypt.
         is_pending = len(self.service.configs) > 1
         voters = (record for record in self.status.live_nodes() if record.node_id in self.service.trusted)
         return is_pending and any(record.joined_at is None for record in voters)

@@ -1,12 +1,14 @@
-"""Lists the storage checks for nodes that answer the operator but not their peers."""
+"""Lists the storage checks for nodes whose disk may hang although nothing reports that."""
 
 from collections.abc import Iterable
 
-from ccf_operator.api.node_status import NodeRecord
+from ccf_operator.api.node_status import NodeRecord, UnresponsiveCause
 from ccf_operator.domain.context import ReadOnlyContext
-from ccf_operator.domain.nodes.durability import may_respond_with_hung_disk
+from ccf_operator.domain.nodes.durability import is_sync_stuck, may_respond_with_hung_disk
 from ccf_operator.domain.presentation.message import Step, listed
 from ccf_operator.domain.presentation.offers import commands_for
+
+_WITHOUT_REPLY = (UnresponsiveCause.NO_REPLY, UnresponsiveCause.TIMED_OUT)
 
 
 def check_disks(context: ReadOnlyContext, unheard: Iterable[NodeRecord]) -> list[Step]:
@@ -22,4 +24,25 @@ def check_disks(context: ReadOnlyContext, unheard: Iterable[NodeRecord]) -> list
         "A node whose disk hangs also responds to the operator but not to its peers. If the network works, check the "
         f"storage of {listed('node', [record.name for record in suspects])}:"
     )
-    return [Step(text, commands_for(context).kubectl("describe", "pvc", *(record.volume for record in suspects)))]
+    return [_describe_volumes(context, text, suspects)]
+
+
+def check_disks_of_silent_nodes(context: ReadOnlyContext, silent: Iterable[NodeRecord]) -> list[Step]:
+    """Return the check for those of the nodes whose only worker may be waiting for its disk."""
+    suspects = [
+        record
+        for record in silent
+        if record.has_one_worker and not is_sync_stuck(context, record)
+        if record.silence is not None and record.silence.cause in _WITHOUT_REPLY
+    ]
+    if not suspects:
+        return []
+    text = (
+        "A node with one worker thread stops responding while its disk hangs, and continues when the disk does. "
+        f"Check the storage of {listed('node', [record.name for record in suspects])}:"
+    )
+    return [_describe_volumes(context, text, suspects)]
+
+
+def _describe_volumes(context: ReadOnlyContext, text: str, nodes: list[NodeRecord]) -> Step:
+    return Step(text, commands_for(context).kubectl("describe", "pvc", *(record.volume for record in nodes)))

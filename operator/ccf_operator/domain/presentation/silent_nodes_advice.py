@@ -22,7 +22,7 @@ from ccf_operator.domain.nodes.liveness import evidence_of_life, is_reported_run
 from ccf_operator.domain.nodes.pod_progress import describe_state
 from ccf_operator.domain.nodes.published_names import joiners_without_record
 from ccf_operator.domain.presentation import offers
-from ccf_operator.domain.presentation.disk_advice import check_disks
+from ccf_operator.domain.presentation.disk_advice import check_disks, check_disks_of_silent_nodes
 from ccf_operator.domain.presentation.failed_nodes_advice import advise_on_failed_nodes
 from ccf_operator.domain.presentation.machine_advice import advise_on_machines
 from ccf_operator.domain.presentation.message import (
@@ -280,7 +280,8 @@ def silent_nodes(context: ReadOnlyContext, observed: ServiceView) -> list[NodeRe
 
 
 def check_network_before_ending(context: ReadOnlyContext, living: list[NodeRecord]) -> list[Step]:
-    """Return the network checks for running nodes that do not answer, and a warning against terminating them."""
+    """Return the checks for running nodes that do not answer, and a warning against terminating them."""
     nodes = listed("node", [record.name for record in living])
     warning = f"Do not delete or taint anything for {nodes} while the following is true."
-    return [*check_operator_network(context, living), Step(join_sentences(warning, evidence_of_life(context, living)))]
+    checks = [*check_operator_network(context, living), *check_disks_of_silent_nodes(context, living)]
+    return [*checks, Step(join_sentences(warning, evidence_of_life(context, living)))]

@@ -11,7 +11,9 @@ from ccf_operator.domain.phase.facts import Facts
 from ccf_operator.domain.presentation import offers
 from ccf_operator.domain.presentation.message import ConditionState, Message, Step, for_person, optional
 from ccf_operator.domain.presentation.offers import commands_for
+from ccf_operator.domain.presentation.rekey_advice import describe_refusal, end_refusal
 from ccf_operator.domain.presentation.silent_nodes_advice import start_recovery
+from ccf_operator.domain.quorum.rekey_stall import RefusedEntries, find_refused_entries
 from ccf_operator.domain.quorum.stalls import reported_stall, sole_voter
 from ccf_operator.domain.recovery.next_attempt import survivors_to_keep
 from ccf_operator.model import names
@@ -51,17 +53,25 @@ def add_stall(facts: Facts, message: Message) -> Message:
     stall = summarize_stall(facts.status)
     if stall is None:
         return message
+    problem = Message(stall.message)
     if facts.stall is Reason.COMMITS_STALLED:
-        steps, may_end = _commit_steps(facts), facts.has_copying_voter
+        refused = find_refused_entries(facts.context, facts.service)
+        if refused is not None:
+            problem = problem.with_details(describe_refusal(refused))
+        steps, may_end = _commit_steps(facts, refused), facts.has_copying_voter
     else:
         assert facts.status.connection_stall is not None
         steps, may_end = _connection_steps(facts.context, facts.status.connection_stall), facts.is_rolling_out
     advice = optional(*steps) if may_end else for_person(ActionKind.OTHER, *steps)
-    return Message(stall.message).with_details(message.problem).followed_by(message).followed_by(advice)
+    return problem.with_details(message.problem).followed_by(message).followed_by(advice)
 
 
-def _commit_steps(facts: Facts) -> list[Step]:
+def _commit_steps(facts: Facts, refused: RefusedEntries | None) -> list[Step]:
     context, steps = facts.context, []
+    if refused is not None:
+        steps.append(end_refusal(context, refused))
+    if refused is not None and refused.is_logged:
+        return steps if refused.has_successors else [*steps, *_recovery_steps(context)]
     if facts.has_copying_voter:
         steps.append(Step("A new node is copying the ledger. Wait while its log shows progress."))
     kubectl = commands_for(context).kubectl
@@ -73,14 +83,17 @@ def _commit_steps(facts: Facts) -> list[Step]:
         f"Check the backup nodes' disks, and that large packets pass between the nodes on port {names.NODE_PORT}. "
         "Commits resume when a majority catches up. To look for errors, run:"
     )
-    steps.append(Step(check, one_per_line(logs)))
-    if not survivors_to_keep(context):
-        recover = (
-            "No node can be replaced without a commit. If you cannot repair the cause, start a disaster recovery. It "
-            "stops all nodes, changes the service certificate, and needs the members' votes and recovery shares:"
-        )
-        steps.append(start_recovery(context, recover))
-    return steps
+    return [*steps, Step(check, one_per_line(logs)), *_recovery_steps(context)]
+
+
+def _recovery_steps(context: ReadOnlyContext) -> list[Step]:
+    if survivors_to_keep(context):
+        return []
+    recover = (
+        "No node can be replaced without a commit. If you cannot repair the cause, start a disaster recovery. It "
+        "stops all nodes, changes the service certificate, and needs the members' votes and recovery shares:"
+    )
+    return [start_recovery(context, recover)]
 
 
 def _connection_steps(context: ReadOnlyContext, stall: ConnectionStall) -> list[Step]:

@@ -95,11 +95,14 @@ def has_reliable_quorum(context: ReadOnlyContext, observed: ServiceView) -> bool
     return observed.primary is not None and observed.is_quorum(reliable)
 
 
-def _is_reliable(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> bool:
+def keeps_running(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether neither the operator nor Kubernetes is about to terminate a node."""
     pod = context.pod(record)
-    if record.stop is not None or pod is None or pod.deleting or pod.disruption:
-        return False
-    if not is_working(observed, record, context.now):
+    return record.stop is None and pod is not None and not pod.deleting and not pod.disruption
+
+
+def _is_reliable(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> bool:
+    if not keeps_running(context, record) or not is_working(observed, record, context.now):
         return False
     if record.name == observed.primary:
         return True

@@ -1,6 +1,7 @@
 """Detects a service that has a quorum but fails its clients, because it commits nothing or refuses new connections.
 
-A stall changes only what the status reports. No decision about traffic, backups or nodes may depend on it.
+A stall changes only what the status reports. No decision about traffic, backups or nodes may depend on it, except
+for the one in `rekey_stall.py`.
 """
 
 from collections.abc import Mapping, Sequence

@@ -19,6 +19,7 @@ from ccf_operator.domain.nodes.records import ids_in_rows
 from ccf_operator.domain.nodes.termination import MACHINE_EVIDENCE
 from ccf_operator.domain.observation import MachineView, PodView, annotation_on
 from ccf_operator.domain.protection.unopened_service import is_discarded
+from ccf_operator.domain.quorum.rekey_stall import primary_to_stop
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.recovery.tokens import numbered_token
 from ccf_operator.model.txid import TxID
@@ -158,8 +159,9 @@ def mistaken_stops(context: ReadOnlyContext, observed: ServiceView) -> Iterator[
     """Yield the nodes that are marked to stop although the service needs them, each with the recorded reason.
 
     A node of the service may stop only after the members remove it, an administrator requests it, or quorum loss is
-    proven. A node of a recovering network may not stop while it is in that network's configuration, unless its labels
-    are refused before the members accept the service. A service that is discarded for a foreign node needs no node.
+    proven. Its primary may also stop while a rekey stalls the commits. A node of a recovering network may not stop
+    while it is in that network's configuration, unless its labels are refused before the members accept the service. A
+    service that is discarded for a foreign node needs no node.
 
     The check uses the last recorded configuration, even if there is no primary. If that cancels a justified stop, a
     later step marks the node again. Nodes whose pods are already being deleted are skipped, because a deletion cannot
@@ -174,6 +176,8 @@ def mistaken_stops(context: ReadOnlyContext, observed: ServiceView) -> Iterator[
         is_unaccepted = attempt is not None and attempt.timeline.accepted_at is None
         if record.stop is StopReason.LABELS_REFUSED and is_unaccepted:
             continue  # Rule 45. No step would mark the same node again, because a stopping node gets no labels.
+        if record.stop is StopReason.REKEY_STALLED and record is primary_to_stop(context, observed):
+            continue
         if pod is not None and not pod.deleting:
             yield record, record.stop
 

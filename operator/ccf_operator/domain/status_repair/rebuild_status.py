@@ -53,6 +53,7 @@ def records_from_pods(pods: Iterable[PodView], owner_uid: str) -> list[NodeRecor
             dns_suffix=pod.dns_suffix,
             awaits_dns=True if pod.dns_suffix is not None and pod.labels[COMMAND] == Command.JOIN.value else None,
             own_vm=pod.own_vm or None,
+            has_one_worker=pod.has_one_worker or None,
             durability=durability_of_pod(pod),
             history=LedgerHistory(backfill=True) if BACKFILL in pod.labels else None,
             backfill=Backfill() if BACKFILL in pod.labels else None,

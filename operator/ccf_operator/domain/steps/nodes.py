@@ -16,6 +16,7 @@ from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.protection.unopened_service import is_discarded
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
+from ccf_operator.domain.quorum.rekey_stall import primary_to_stop
 from ccf_operator.domain.quorum.service import ServiceView, raised_high_water_mark
 from ccf_operator.domain.recovery.next_attempt import may_begin_attempt
 from ccf_operator.domain.rollout.progress import suspended_rollout
@@ -68,6 +69,7 @@ def reconcile_nodes(draft: Draft, service: ServiceView, loss: QuorumLoss) -> Nod
     if status.start is not None:
         _stop_service(draft, status.start, service)
         return NodesOutcome()
+    _end_rekey_stall(draft, service)
     return NodesOutcome(decisions=scale_and_replace_nodes(draft, service))
 
 
@@ -82,6 +84,20 @@ def reconcile_governance(draft: Draft, service: ServiceView, outcome: NodesOutco
     if (request := snapshot_request(draft, service)) is not None:
         status.requested_snapshot = proposed_snapshot(status.high_water_mark, draft.now)
         draft.add(request)
+
+
+def _end_rekey_stall(draft: Draft, service: ServiceView) -> None:
+    """Stop a primary whose entries the other nodes cannot decrypt, so that one of them takes over (rule 49)."""
+    primary = primary_to_stop(draft, service)
+    if primary is None or primary.stop is not None:
+        return
+    draft.stop_node(primary, StopReason.REKEY_STALLED, stop_serving=True)
+    message = (
+        f"No transaction after {service.commit()} can commit, because the other nodes cannot decrypt an entry that the "
+        f"primary wrote during a rekey. The operator is stopping the primary {primary.name}. That loses no committed "
+        "transaction, but rolls back the rekey or the member's removal. Repeat it when every node is back."
+    )
+    draft.add(Event(EventReason.REKEY_STALLED, message, warning=True))
 
 
 def _stop_service(draft: Draft, start: Start, service: ServiceView) -> None:

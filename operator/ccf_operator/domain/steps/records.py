@@ -13,6 +13,7 @@ from ccf_operator.domain.nodes.image_probe import image_events, probed_images, u
 from ccf_operator.domain.nodes.readers import updated_boot_doubt
 from ccf_operator.domain.nodes.records import unreached_ids
 from ccf_operator.domain.nodes.signs_of_life import annotated_sightings
+from ccf_operator.domain.nodes.workers import has_one_worker
 from ccf_operator.domain.obstacles.answer_tracking import updated_unexpected_answers
 from ccf_operator.domain.obstacles.sources import find_obstacles, refusal_events
 from ccf_operator.domain.obstacles.tracking import updated_obstacles
@@ -77,6 +78,7 @@ def update_records(draft: Draft) -> None:
     live = list(status.live_nodes())
     for record in status.nodes:
         record.durability = updated_durability(record, draft.pod(record), draft.observation.syncs.get(record.name))
+        record.has_one_worker = has_one_worker(draft.spec, record) or None
         node_records.update_state(draft, record)
         record.ended = with_disk_evidence(draft, record)
         if record.joined_at and record.ended and (used := status.volume(record.volume)):

@@ -140,6 +140,7 @@ def pod_view(raw: Mapping[str, Any]) -> PodView:
         join_port=_join_port(spec),
         dns_suffix=annotations.get(labels.DNS_SUFFIX) or None,
         own_vm=labels.OWN_VM in annotations,
+        has_one_worker=labels.ONE_WORKER in annotations,
         durability=_durability(annotations),
         syncer=_syncer(spec, status),
         images=_images(spec),

@@ -501,6 +501,11 @@ class Attempt(RecoveryBase):
         description="Volumes that the immediately preceding failed attempts chose. If several ledgers end at the same "
         "TxID, the operator prefers a volume that is not listed here.",
     )
+    undecryptable_seqnos: list[int] | None = Field(
+        default=None,
+        description="Sequence numbers of the entries at which CCF failed to decrypt the ledger in earlier attempts of "
+        "this recovery. If set, an administrator must pin a volume.",
+    )
     older_ledgers: Internal[dict[str, RecordedTxID] | None] = Field(
         default=None, description="Last TxID of each older volume that was read and could not win, by PVC name."
     )
@@ -675,6 +680,11 @@ class AttemptSummary(StatusModel):
     )
     crash: Internal[AttemptCrash | None] = Field(
         default=None, description="Set if the attempt lost nodes when they may have been decrypting the ledger."
+    )
+    undecryptable_seqnos: Internal[list[int] | None] = Field(
+        default=None,
+        description="Sequence numbers of the entries at which CCF failed to decrypt the ledger, in this attempt or in "
+        "an earlier one of the same recovery. The next attempt inherits them.",
     )
     candidates: dict[str, str] = Field(
         default_factory=dict, description="Result and TxID of each candidate, by PVC name."

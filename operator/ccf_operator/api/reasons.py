@@ -67,6 +67,7 @@ class Reason(StrEnum):
     NOTHING_RECOVERED = "NothingRecovered"
     APPROVAL_REQUIRED = "ApprovalRequired"
     MAY_HAVE_OPENED = "MayHaveOpened"
+    LEDGER_UNDECRYPTABLE = "LedgerUndecryptable"
     CHECKING_NODES = "CheckingNodes"
     PLATFORM_MISMATCH = "PlatformMismatch"
     LEDGER_NOT_ON_VOLUME = "LedgerNotOnVolume"

@@ -34,6 +34,9 @@ _CERTIFICATE_REJECTED = re.compile(r"TLS certificate trust check failed: .*\(60\
 _UNREADABLE_FILE = re.compile(r"(Fatal error: )?Could not (open|read) file .+")
 """What CCF writes to standard error before it exits with 255 (`ds/files.h`). It has no other use for that code."""
 
+_PRIVATE_RECOVERY_STOPPED = re.compile(r"Private recovery did not reach public ledger seqno: (?P<replayed>\d{1,19})/\d")
+"""The numbers are the last entry that the node replayed, and the end of its ledger with the new service's entries."""
+
 _OUT_OF_SPACE = re.compile("No space left on device|Disk quota exceeded")
 _DISK_ERROR = re.compile("Input/output error|Read-only file system")
 
@@ -167,6 +170,12 @@ def is_certificate_rejected(output: str) -> bool:
 def ends_with_unreadable_file(failure: str) -> bool:
     """Return whether a result of `failure_in` ends with CCF's report of a file that it cannot read."""
     return _UNREADABLE_FILE.fullmatch(failure.rstrip().rpartition("\n")[2]) is not None
+
+
+def undecryptable_seqno(failure: str) -> int | None:
+    """Return the seqno of the entry that a node could not decrypt or read after the last recovery share, if any."""
+    found = _PRIVATE_RECOVERY_STOPPED.search(failure)
+    return int(found["replayed"]) + 1 if found is not None else None
 
 
 def is_tcb_refused(output: str) -> bool:

@@ -98,6 +98,7 @@ RULES = (
         lambda f: f.is_attempt_in(AttemptPhase.AWAITING_APPROVAL),
         _from_attempt(Phase.BLOCKED, Reason.NOTHING_RECOVERED),
         _from_attempt(Phase.BLOCKED, Reason.MAY_HAVE_OPENED),
+        _from_attempt(Phase.BLOCKED, Reason.LEDGER_UNDECRYPTABLE),
         _from_attempt(Phase.BLOCKED, Reason.TWO_SERVICES),
         _from_attempt(Phase.BLOCKED, Reason.ARCHIVE_UNREACHABLE),
         _from_attempt(Phase.BLOCKED, Reason.SWITCHOVER_BLOCKED),

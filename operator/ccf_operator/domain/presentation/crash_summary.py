@@ -2,15 +2,17 @@
 
 import json
 import math
+from collections.abc import Sequence
 
 from ccf_operator.api.attempt_status import AttemptCrash
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation import offers
-from ccf_operator.domain.presentation.message import Message, Step, for_person, optional
+from ccf_operator.domain.presentation.message import Message, Step, for_person, listed, optional
 from ccf_operator.domain.presentation.offers import commands_for
-from ccf_operator.domain.recovery.crashes import crashed_attempts, memory_crash, memory_of
+from ccf_operator.domain.presentation.reasons import Runbook
+from ccf_operator.domain.recovery.crashes import crashed_attempts, known_undecryptable_seqnos, memory_crash, memory_of
 from ccf_operator.model.command_lines import one_per_line
 from ccf_operator.model.quantities import to_bytes
 
@@ -19,10 +21,14 @@ _LEAST_ADVISED_MIB = 512
 
 
 def add_crashes(context: ReadOnlyContext, message: Message) -> Message:
-    """Add the cause of earlier crashes and its remedy. Only a lack of memory is expected to repeat after one crash."""
+    """Add the cause of earlier crashes and its remedy. An unknown cause is reported only after it has repeated."""
     status, crashed = context.status, crashed_attempts(context.status)
     is_recovering = status.attempt is not None or status.quorum.verdict is Verdict.LOST
-    if not crashed or not is_recovering or status.is_superseded or status.is_standby:
+    if not is_recovering or status.is_superseded or status.is_standby:
+        return message
+    if seqnos := known_undecryptable_seqnos(status):
+        message = message.with_details(_describe_undecryptable(seqnos))
+    if not crashed:
         return message
     last = crashed[0]
     if (crash := memory_crash(status)) is not None:
@@ -31,13 +37,21 @@ def add_crashes(context: ReadOnlyContext, message: Message) -> Message:
             "node must hold the whole state."
         )
         return message.with_details(cause).followed_by(_raise_memory(context, crash))
-    if len(crashed) == 1:
+    if len(crashed) == 1 or seqnos:
         return message
     cause = (
         f"Attempts {crashed[1].number} and {last.number} lost their nodes, probably while they decrypted the private "
         f"ledger. Attempt {last.number} ended as follows."
     )
     return message.with_details(f"{cause} {last.message}").followed_by(_find_cause(context))
+
+
+def _describe_undecryptable(seqnos: Sequence[int]) -> str:
+    return (
+        f"In an earlier attempt, CCF failed to decrypt the ledger at {listed('seqno', [str(one) for one in seqnos])} "
+        "(Private recovery did not reach public ledger seqno). A member or an agent that gave a share to that attempt "
+        f"refuses the next service with OneSuccessor. See {Runbook.LEDGER_UNDECRYPTABLE.path}."
+    )
 
 
 def _raise_memory(context: ReadOnlyContext, crash: AttemptCrash) -> Message:

@@ -220,7 +220,13 @@ def _describe_reason(state: PhaseState) -> Message:
             return recovery_summary.reading_ledgers(context)
         case Reason.TWO_SERVICES if not facts.is_attempt_in(AttemptPhase.AWAITING_APPROVAL):
             return recovered_summary.two_services(context)
-        case Reason.APPROVAL_REQUIRED | Reason.NOTHING_RECOVERED | Reason.MAY_HAVE_OPENED | Reason.TWO_SERVICES:
+        case (
+            Reason.APPROVAL_REQUIRED
+            | Reason.NOTHING_RECOVERED
+            | Reason.MAY_HAVE_OPENED
+            | Reason.LEDGER_UNDECRYPTABLE
+            | Reason.TWO_SERVICES
+        ):
             return recovery_summary.awaiting_approval(context)
 
         case Reason.CLAIMING_ARCHIVE | Reason.ARCHIVE_UNREACHABLE | Reason.FETCHING_ARCHIVE:

@@ -37,6 +37,7 @@ class Runbook(StrEnum):
     FOREIGN_NODE = "foreign-node.md"
     LEDGER_DAMAGED = "ledger-damaged.md"
     LEDGER_NOT_SYNCED = "ledger-not-synced.md"
+    LEDGER_UNDECRYPTABLE = "ledger-undecryptable.md"
     OPERATOR_MEMBER_UNUSABLE = "operator-member-unusable.md"
     PODS_UNPROTECTED = "pods-unprotected.md"
     NETWORK_BLOCKED = "network-blocked.md"
@@ -624,6 +625,16 @@ MEANINGS: tuple[Meaning, ...] = (
         "A service that an earlier attempt recovered may have been opened and used, and its ledger is unavailable.",
         "Bring back its volumes, or accept the loss of that service with `kubectl ccf recovery approve`.",
         runbook=Runbook.APPROVAL_REQUIRED,
+    ),
+    Meaning(
+        Reason.LEDGER_UNDECRYPTABLE,
+        (Phase.BLOCKED,),
+        Health.PERSON,
+        "In an earlier attempt, CCF failed to decrypt an entry of the winner's ledger. The operator chooses no other "
+        "winner automatically, and no standing approval applies.",
+        "Select the ledger that `nextStep` names with `kubectl ccf recovery pin`. If the entry has committed, restore "
+        "a backup.",
+        runbook=Runbook.LEDGER_UNDECRYPTABLE,
     ),
     Meaning(
         Reason.PLATFORM_MISMATCH,

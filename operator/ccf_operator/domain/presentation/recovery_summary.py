@@ -46,6 +46,7 @@ from ccf_operator.domain.presentation.obstacle_advice import step_for
 from ccf_operator.domain.presentation.silent_nodes_advice import advise_on_silent_nodes, describe_problems
 from ccf_operator.domain.presentation.stopped_nodes_advice import advise_on_returned_nodes
 from ccf_operator.domain.presentation.store_advice import repair_archive
+from ccf_operator.domain.presentation.undecryptable_advice import advise_on_pin
 from ccf_operator.domain.quorum.quorum_loss import Deadlock
 from ccf_operator.domain.quorum.survivors import judge_deadlock
 from ccf_operator.domain.recovery.data_loss.coverage import has_read_every_ledger
@@ -158,6 +159,8 @@ def _why_blocked(attempt: Attempt) -> str:
             return "requires approval"
         case Reason.MAY_HAVE_OPENED:
             return "requires approval, because the service of an earlier attempt may have been opened and used"
+        case Reason.LEDGER_UNDECRYPTABLE:
+            return "requires you to choose a ledger, because an earlier attempt could not decrypt its ledger"
         case _:
             return "is blocked"
 
@@ -219,6 +222,10 @@ def _offer_decisions(context: ReadOnlyContext) -> Message:
         case Reason.MAY_HAVE_OPENED:
             step = _approve(context, "If that service was never used, or you accept this loss, run:")
             return for_decision(Action.APPROVE, *_repair_and_wait(context), step)
+        case Reason.LEDGER_UNDECRYPTABLE if has_read_every_ledger(context.status):
+            return advise_on_pin(context)
+        case Reason.LEDGER_UNDECRYPTABLE:
+            return advise_on_pin(context).preceded_by(*_repair_and_wait(context))
         case _:
             abort = _abort(context, "To abort this attempt, run:")
             give_up = last_resorts(abort) if is_only_obstructed(context.status) else [abort]

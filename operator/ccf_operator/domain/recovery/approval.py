@@ -7,6 +7,7 @@ After all candidates have a result, the operator selects the best one automatica
 3. A volume was written by a later release of the operator, and no decision has excluded it.
 4. The attempt recovers the network of an earlier attempt, no ledger shows that the members opened that network, and
    data may be missing from those ledgers. Approval discards the network, with anything that its clients committed.
+5. The pinned ledger would replay an entry that an earlier attempt could not decrypt. See `undecryptable.py`.
 
 An approval names a token, which covers one exact choice. If the choice or the possible loss changes, the operator
 requires a new approval. In the first case, a standing approval can take its place. See `standing_approval.py`.
@@ -40,6 +41,7 @@ from ccf_operator.domain.recovery.data_loss.verdict import describe_late_write
 from ccf_operator.domain.recovery.standing_approval import Covered, NotCovered, deleted_hosts, judge_standing_approval
 from ccf_operator.domain.recovery.tokens import choice_token
 from ccf_operator.domain.recovery.transitions import AttemptState
+from ccf_operator.domain.recovery.undecryptable import awaits_pin, is_retry
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.domain.spec_digests import restore_digest
 
@@ -52,11 +54,11 @@ _UNATTENDED_PAGE = "docs/operate/unattended-recovery.md"
 def is_required_to_select(context: ReadOnlyContext, assessment: LossAssessment) -> bool:
     """Return whether an administrator must approve the selection of the best candidate.
 
-    Approval is required if data may be missing, if the recovery mode is `Manual`, or if a later operator release wrote
-    one of the volumes.
+    Approval is required if data may be missing, if the recovery mode is `Manual`, if a later operator release wrote
+    one of the volumes, or if the ledger has failed to decrypt.
     """
     manual = context.spec.recovery.mode is RecoveryMode.MANUAL
-    return assessment.loss_possible or manual or bool(_newer_volumes(context))
+    return assessment.loss_possible or manual or bool(_newer_volumes(context)) or is_retry(context.attempt)
 
 
 def is_required_to_discard(assessment: LossAssessment) -> bool:
@@ -70,6 +72,8 @@ def is_required_to_discard(assessment: LossAssessment) -> bool:
 
 def may_be_required(context: ReadOnlyContext) -> bool:
     """Return whether the results so far leave it possible that the choice requires approval."""
+    if awaits_pin(context.attempt) or is_retry(context.attempt):
+        return True
     automatic = context.spec.recovery.mode is RecoveryMode.AUTOMATIC and not _newer_volumes(context)
     return not automatic or assess_data_loss(context.status, context.attempt).loss_possible
 
@@ -103,6 +107,8 @@ def failover_approval(context: ReadOnlyContext, best: Candidate, assessment: Los
     """Return the approval of a Failover decision, if the only possible loss is the one that it announced."""
     promotion = context.status.promotion
     if promotion is None or promotion.service != context.attempt.base_service or _newer_volumes(context):
+        return None
+    if is_retry(context.attempt):
         return None
     record = context.status.decision(promotion.decision)
     announced = context.status.adopted.possible_loss if context.status.adopted is not None else []
@@ -157,6 +163,8 @@ def request_to_select(context: ReadOnlyContext, best: Candidate, assessment: Los
         unread_archive(attempt),
         *_newer_volumes(context),
     ]
+    if is_retry(attempt):
+        parts.append("This ledger would replay the entry at which CCF failed. Approve only if you repaired the cause.")
     is_archived = attempt.claim is not None and attempt.claim.tx_id is not None
     if not is_archived and not attempt.configuration and not _restored_backups(context):
         parts.append("If the network had a standby that has taken over, this recovery forks the ledger.")

@@ -3,13 +3,16 @@
 Only decryption loads the private state. The next attempt therefore looks healthy until it fails in the same way.
 """
 
+from itertools import takewhile
+
 from ccf_operator.api.attempt_status import AttemptCrash, AttemptResult, AttemptSummary
 from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
+from ccf_operator.ccf.failure_log import undecryptable_seqno
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.protection.unopened_service import were_members_asked
-from ccf_operator.domain.recovery.recovered_network import joiners
+from ccf_operator.domain.recovery.recovered_network import joiners, recovering_nodes
 from ccf_operator.domain.spec_digests import pod_spec_digest
 
 
@@ -31,14 +34,39 @@ def find_crash(context: ReadOnlyContext) -> AttemptCrash | None:
 
 def crashed_attempts(status: NetworkStatus) -> list[AttemptSummary]:
     """Return the attempts that crashed since the service was last open, newest first."""
-    crashed = []
-    for past in status.history:
+    return [past for past in _failed_attempts(status) if past.crash is not None]
+
+
+def _failed_attempts(status: NetworkStatus) -> list[AttemptSummary]:
+    """Return the attempts that ended since the service was last open, newest first."""
+
+    def is_of_this_recovery(past: AttemptSummary) -> bool:
         is_earlier_loss = status.quorum.since is not None and past.ended_at < status.quorum.since
-        if past.result is AttemptResult.SUCCEEDED or (past.result is AttemptResult.ABANDONED and is_earlier_loss):
-            break
-        if past.crash is not None:
-            crashed.append(past)
-    return crashed
+        is_over = past.result is AttemptResult.ABANDONED and is_earlier_loss
+        return past.result is not AttemptResult.SUCCEEDED and not is_over
+
+    return list(takewhile(is_of_this_recovery, status.history))
+
+
+def find_undecryptable_seqnos(context: ReadOnlyContext) -> list[int]:
+    """Return the seqnos of the winner's entries at which a node of the current attempt has failed (rule 50).
+
+    The entries after the winner's ledger belong to the attempt's own service, so they show nothing about that ledger.
+    """
+    if (winner := context.attempt.winner) is None:
+        return []
+    messages = (record.ended.message for record in recovering_nodes(context) if record.ended is not None)
+    seqnos = {undecryptable_seqno(message or "") for message in messages}
+    return sorted(seqno for seqno in seqnos if seqno is not None and seqno <= winner.tx_id.seqno)
+
+
+def known_undecryptable_seqnos(status: NetworkStatus) -> list[int]:
+    """Return the seqnos of the entries at which the earlier attempts of this recovery have failed.
+
+    Each attempt passes them on to the next, because the history keeps only a few attempts.
+    """
+    last = status.attempt or next(iter(_failed_attempts(status)), None)
+    return list(last.undecryptable_seqnos or ()) if last is not None else []
 
 
 def memory_crash(status: NetworkStatus) -> AttemptCrash | None:

@@ -191,7 +191,10 @@ def history_for_candidate(
     broken = {it.name for it in status.volumes if it.check is not None and it.check.failure is ScrubFailure.DISK_ERROR}
     peers = {it.volume for it in attempt.candidates}.intersection(attempt.node_volumes.values()) - broken
     checks = (it.check for it in status.volumes if it.name in peers or it.name == candidate.volume)
-    return LedgerHistory(least_snapshot=least_snapshot_of_candidates(status, spec, checks), compare_ms=compare_ms)
+    least = least_snapshot_of_candidates(status, spec, checks)
+    if least is not None and attempt.undecryptable_seqnos:  # Even an early snapshot is worth using if it skips one.
+        least = min(least, *attempt.undecryptable_seqnos)
+    return LedgerHistory(least_snapshot=least, compare_ms=compare_ms)
 
 
 def _time_to_compare(status: NetworkStatus, spec: CCFNetworkSpec, candidate: Candidate) -> int | None:

@@ -52,7 +52,8 @@ def _is_awaited_loser(status: NetworkStatus, attempt: Attempt, record: NodeRecor
 def _holds_needed_volume(attempt: Attempt, record: NodeRecord) -> bool:
     """Return whether the attempt is blocked for a lack of ledgers, and cannot read the volume of this node."""
     may_lose_data = attempt.reason is Reason.APPROVAL_REQUIRED and bool(attempt.possible_loss)
-    if not may_lose_data and attempt.reason not in (Reason.NOTHING_RECOVERED, Reason.MAY_HAVE_OPENED):
+    lacks_ledger = attempt.reason in (Reason.NOTHING_RECOVERED, Reason.MAY_HAVE_OPENED, Reason.LEDGER_UNDECRYPTABLE)
+    if not may_lose_data and not lacks_ledger:
         return False
     settled = (CandidateResult.RECOVERED, CandidateResult.EXCLUDED)
     return any(one.volume == record.volume and one.result not in settled for one in attempt.candidates)

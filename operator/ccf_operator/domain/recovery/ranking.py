@@ -44,6 +44,15 @@ def best_candidate(attempt: Attempt) -> Candidate | None:
     return next((c for c in equal if c.volume not in attempt.tried), equal[0] if equal else None)
 
 
+def replays_undecryptable_entry(attempt: Attempt, recovered: Candidate) -> bool:
+    """Return whether a candidate would decrypt an entry with a seqno at which an earlier attempt has failed.
+
+    CCF does not report the entry's view. A ledger of another branch therefore counts too.
+    """
+    after, end = recovered.snapshot or 0, ledger_end(recovered).seqno
+    return any(after < seqno <= end for seqno in attempt.undecryptable_seqnos or ())
+
+
 def surpassed_candidates(attempt: Attempt) -> list[Candidate]:
     """Return the unfinished candidates that can no longer win.
 

@@ -21,6 +21,7 @@ from ccf_operator.ccf.node_responses import NetworkInfo
 from ccf_operator.ccf.states import ServiceState
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.membership.joiner_planning import WantedJoiners
+from ccf_operator.domain.nodes.abort_causes import is_cause_of_abort_awaited
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.protection.unopened_service import were_members_asked
 from ccf_operator.domain.quorum.quorum_loss import (
@@ -132,6 +133,8 @@ class UnopenableNetwork:
 def find_unopenable_network(context: ReadOnlyContext, observed: ServiceView) -> UnopenableNetwork | None:
     """Return why the recovering network can no longer be opened, if this reconcile alone proves that."""
     loss, network = judge_recovering_loss(context, observed), list(recovering_nodes(context))
+    if any(is_cause_of_abort_awaited(context, record) for record in network):
+        return None  # The next attempt must know whether the ledger was the cause (rule 50).
     if loss.proven:
         possible = context.attempt.network is not None and _may_have_been_opened(context.attempt, context.now)
         return UnopenableNetwork(

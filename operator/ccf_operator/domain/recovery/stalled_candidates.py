@@ -5,17 +5,17 @@ Only the advice depends on these results (rule 28). The deadlines that end each 
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence, Set
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import Enum, auto
 
-from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult
+from ccf_operator.api.attempt_status import Candidate
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.reasons import Reason
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.pod_progress import state_deadline
-from ccf_operator.domain.recovery.data_loss.assessment import assess_data_loss
+from ccf_operator.domain.recovery.data_loss.assessment import after_exclusion, assess_data_loss
 from ccf_operator.domain.recovery.fencing import is_fenced
 from ccf_operator.domain.recovery.older_volumes import volumes_without_candidate
 from ccf_operator.domain.recovery.ranking import best_candidate, recovered_candidates
@@ -106,17 +106,7 @@ def judge_exclusion(stakes: Stakes, excluded: Collection[str]) -> ExclusionRisk:
     assert status.attempt is not None
     if volumes & stakes.newer_volumes:
         return ExclusionRisk.LATER_SERVICE
-    attempt = _after_exclusion(status.attempt, volumes)
+    attempt = after_exclusion(status.attempt, volumes)
     if assess_data_loss(status, attempt).loss_possible:
         return ExclusionRisk.NEEDS_APPROVAL
     return ExclusionRisk.NONE
-
-
-def _after_exclusion(attempt: Attempt, volumes: Set[str]) -> Attempt:
-    """Return a copy of the attempt as an exclusion of these volumes would leave it."""
-    candidates = [
-        candidate.model_copy(update={"result": CandidateResult.EXCLUDED}) if candidate.volume in volumes else candidate
-        for candidate in attempt.candidates
-    ]
-    pinned = None if attempt.pinned in volumes else attempt.pinned
-    return attempt.model_copy(update={"candidates": candidates, "pinned": pinned})

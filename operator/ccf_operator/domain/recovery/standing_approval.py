@@ -140,6 +140,8 @@ def _administrator_decides(status: NetworkStatus, recovery: Recovery) -> Iterato
         yield f"The recovery mode is {recovery.mode}."
     if status.adopted is not None:
         yield "The volumes were adopted or restored from a backup."
+    if attempt.undecryptable_seqnos:
+        yield "An earlier attempt could not decrypt its ledger."
     if attempt.pinned is not None:
         yield f"Volume {attempt.pinned} is pinned."
     for volume in attempt.excluded:

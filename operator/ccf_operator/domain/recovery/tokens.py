@@ -9,7 +9,7 @@ from ccf_operator.api.attempt_status import Attempt
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.nodes.signs_of_life import nodes_seen_alive
 from ccf_operator.domain.recovery.data_loss.findings import LossAssessment
-from ccf_operator.domain.recovery.ranking import best_candidate
+from ccf_operator.domain.recovery.ranking import best_candidate, replays_undecryptable_entry
 from ccf_operator.model.digests import digest
 
 
@@ -32,6 +32,8 @@ def choice_token(uid: str, attempt: Attempt, assessment: LossAssessment) -> str:
     """Return the token that covers an attempt, its best candidate, and the exact possible data loss."""
     best = best_candidate(attempt)
     what = [best.volume, best.tx_id] if best is not None else []
+    if best is not None and replays_undecryptable_entry(attempt, best):
+        what.append("retry")  # A candidate that restarts without its snapshot is another choice.
     return f"{attempt_token(uid, attempt)}-{_digest(what, assessment.canonical())}"
 
 

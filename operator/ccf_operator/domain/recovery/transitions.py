@@ -61,7 +61,8 @@ TRANSITIONS = (
     Transition(
         _RECOVERING,
         _APPROVAL,
-        "data may be missing, nothing was recovered, the mode is Manual, or the archive is unreachable",
+        "data may be missing, nothing was recovered, a ledger failed to decrypt, the mode is Manual, or the archive is "
+        "unreachable",
     ),
     Transition(
         _APPROVAL,
@@ -74,7 +75,12 @@ TRANSITIONS = (
         _JOINING,
         "the winner is chosen, because no data can be missing, or a standing approval or failover accepts the loss",
     ),
-    Transition(_APPROVAL, _JOINING, "the winner is chosen", "approve the recovery, or restore the missing volumes"),
+    Transition(
+        _APPROVAL,
+        _JOINING,
+        "the winner is chosen",
+        "approve the recovery, pin a volume, or restore the missing volumes",
+    ),
     Transition(
         _JOINING, _MEMBERS, "all other candidates have terminated, and each joiner has caught up or is not awaited"
     ),

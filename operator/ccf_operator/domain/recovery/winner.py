@@ -21,6 +21,7 @@ from ccf_operator.domain.recovery.data_loss.findings import LossAssessment
 from ccf_operator.domain.recovery.fencing import is_next_node_awaited
 from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.domain.recovery.transitions import AttemptState
+from ccf_operator.domain.recovery.undecryptable import awaits_pin, request_pin
 from ccf_operator.domain.sentences import join_sentences
 
 
@@ -79,6 +80,8 @@ def choose(context: ReadOnlyContext, assessment: LossAssessment) -> Choice:
         return AttemptState(
             AttemptPhase.AWAITING_APPROVAL, Reason.NOTHING_RECOVERED, join_sentences(*attempt.possible_loss)
         )
+    if awaits_pin(attempt):
+        return request_pin(attempt)
     if approved is not None or not approval.is_required_to_select(context, assessment):
         return _select(context, best)
     given = approval.failover_approval(context, best, assessment)

@@ -31,7 +31,7 @@ from ccf_operator.domain.nodes.termination import describe_ccf_failure, may_have
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.protection.unopened_service import has_discarded_too_many
 from ccf_operator.domain.recovery.archive_copies import archive_copies
-from ccf_operator.domain.recovery.crashes import find_crash
+from ccf_operator.domain.recovery.crashes import find_crash, find_undecryptable_seqnos, known_undecryptable_seqnos
 from ccf_operator.domain.recovery.data_loss.verdict import HISTORY, judge_data_loss
 from ccf_operator.domain.recovery.next_attempt import new_attempt
 from ccf_operator.domain.recovery.older_volumes import (
@@ -53,6 +53,7 @@ from ccf_operator.model.plurals import counted
 def begin_attempt(draft: Draft) -> Attempt:
     """Record a new recovery attempt in the status and return it. If recovery was paused, clear the pause."""
     status, attempt = draft.status, new_attempt(draft)
+    attempt.undecryptable_seqnos = known_undecryptable_seqnos(status) or None
     if status.start is None:  # A manual start has already reserved the number.
         status.counters.next_attempt = attempt.number + 1
     status.attempt, status.start, status.paused = attempt, None, None
@@ -279,6 +280,7 @@ def _end(
     attempt = draft.attempt
     check(attempt.phase, result)
     crash = find_crash(draft) if result is AttemptResult.SUPERSEDED else None
+    undecryptable = sorted({*known_undecryptable_seqnos(draft.status), *find_undecryptable_seqnos(draft)})
     for record in draft.status.nodes:
         if record.attempt == attempt.number and record.stop is None:
             draft.stop_node(record, StopReason(result.value), stop_serving=True)
@@ -294,6 +296,7 @@ def _end(
         discarded_service=discards_service,
         failed_snapshot=_failed_snapshot_of_winner(draft),
         crash=crash,
+        undecryptable_seqnos=undecryptable if undecryptable and result is not AttemptResult.SUCCEEDED else None,
         candidates={c.volume: _describe_result(c) for c in attempt.candidates},
         outcomes={c.volume: CandidateOutcome(result=c.result, tx_id=c.tx_id) for c in attempt.candidates},
         archive_copies=archive_copies(draft.status, attempt) or None,
@@ -310,13 +313,14 @@ def _failed_snapshot_of_winner(context: ReadOnlyContext) -> int | None:
     """Return the seqno of the snapshot that the winner started from, if CCF then failed or joiners got none.
 
     The snapshot may have caused the failure, so the next attempt avoids it. Return None if the node was killed from
-    outside, which also explains why its joiners got no snapshot.
+    outside, which also explains why its joiners got no snapshot. Also return None if CCF named a later entry as the
+    cause, because only a snapshot can skip such an entry.
     """
     attempt = context.attempt
     record = context.status.node(attempt.winner.node) if attempt.winner is not None else None
     if record is None or record.ended is None:
         return snapshot_that_joiners_lack(context.status.join_failures, attempt)
-    if describe_ccf_failure(record.ended) is None:
+    if describe_ccf_failure(record.ended) is None or find_undecryptable_seqnos(context):
         return None
     candidate = attempt.candidate_of(record.name)
     return candidate.snapshot if candidate is not None else None

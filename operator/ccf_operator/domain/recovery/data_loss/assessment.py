@@ -9,7 +9,8 @@ administrator approved in `status.attempt.approvedLoss`.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence, Set
+from functools import partial
 from itertools import accumulate
 
 from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, Opening, Survey
@@ -45,19 +46,19 @@ from ccf_operator.domain.recovery.data_loss.findings import (
     TooFewLedgers,
 )
 from ccf_operator.domain.recovery.next_attempt import is_latest_generation, volumes_of
-from ccf_operator.domain.recovery.ranking import best_candidate, ledger_end, recovered_candidates, surpassed_candidates
+from ccf_operator.domain.recovery.ranking import (
+    best_candidate,
+    ledger_end,
+    recovered_candidates,
+    replays_undecryptable_entry,
+    surpassed_candidates,
+)
 from ccf_operator.model.txid import TxID
 
 
 def assess_data_loss(status: NetworkStatus, attempt: Attempt) -> LossAssessment:
     """Return the reasons why committed transactions may be missing from the best candidate's ledger."""
-    doubtful = status.prior_network(Opening.DOUBTFUL)
-    ledgers = assess_ledgers(
-        attempt,
-        lambda node: why_writes_may_be_lost(status, node),
-        doubtful.public_key if doubtful is not None else None,
-    )
-    findings = [*ledgers.findings, *find_erased_openings(status, attempt)]
+    findings = [*_findings_of_ledgers(status, attempt), *find_erased_openings(status, attempt)]
     if _relies_on_archive(status, attempt):
         of_nodes = TooFewLedgers, ConfigurationUnknown, ConfigurationsNotReported
         findings = [one for one in findings if not isinstance(one, of_nodes)]
@@ -70,6 +71,35 @@ def assess_data_loss(status: NetworkStatus, attempt: Attempt) -> LossAssessment:
         elif findings:
             findings += _openings_shown(attempt)
     return LossAssessment(tuple(findings))
+
+
+def _findings_of_ledgers(status: NetworkStatus, attempt: Attempt) -> Sequence[LossFinding]:
+    """Return what the candidates' results show.
+
+    A ledger that cannot be decrypted is usually longer than the pinned one. If the other ledgers rule out a loss
+    without it, its additional entries were never committed.
+    """
+    doubtful = status.prior_network(Opening.DOUBTFUL)
+    assess = partial(
+        assess_ledgers,
+        doubt_about=partial(why_writes_may_be_lost, status),
+        unproven_service=doubtful.public_key if doubtful is not None else None,
+    )
+    if attempt.pinned is not None and attempt.undecryptable_seqnos:
+        replaying = [it for it in recovered_candidates(attempt.candidates) if replays_undecryptable_entry(attempt, it)]
+        if not assess(after_exclusion(attempt, {it.volume for it in replaying} - {attempt.pinned})).loss_possible:
+            return ()
+    return assess(attempt).findings
+
+
+def after_exclusion(attempt: Attempt, volumes: Set[str]) -> Attempt:
+    """Return a copy of the attempt as an exclusion of these volumes would leave it."""
+    candidates = [
+        candidate.model_copy(update={"result": CandidateResult.EXCLUDED}) if candidate.volume in volumes else candidate
+        for candidate in attempt.candidates
+    ]
+    pinned = None if attempt.pinned in volumes else attempt.pinned
+    return attempt.model_copy(update={"candidates": candidates, "pinned": pinned})
 
 
 def _relies_on_archive(status: NetworkStatus, attempt: Attempt) -> bool:

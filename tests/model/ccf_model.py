@@ -185,6 +185,10 @@ class Process:
     """The ticks that remain while it reads its private ledger."""
     rotten: bool = False
     """Whether it crashes while it reads its private ledger."""
+    unreadable_seqno: int | None = None
+    """An entry that its disk fails to return while it reads its private ledger."""
+    failed_task: str | None = None
+    """The exception with which it aborted."""
     decrypted: bool = False
     replies_before_writing: bool = False
     """Whether it reports a commit before it writes it if it needs no other node, as from CCF 7.0.15."""
@@ -546,7 +550,12 @@ class Ccf:
     def end_of_reading(self, process: Process) -> None:
         """Finish reading. Before 7.0.18, a node opens the service only if it is the primary now (CCF facts §8.8)."""
         process.reading = 0
-        if process.rotten:
+        for seqno, entry in list(enumerate(process.log, 1))[process.startup_seqno :]:
+            if entry.is_undecryptable or seqno == process.unreadable_seqno:
+                reached = f"{seqno - 1}/{len(process.log)}"
+                process.failed_task = f"Private recovery did not reach public ledger seqno: {reached}"
+                break
+        if process.rotten or process.failed_task is not None:
             process.alive = process.leads = False
             return
         process.decrypted = True

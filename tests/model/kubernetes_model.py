@@ -1147,6 +1147,8 @@ def _ccf_termination(pod: Pod) -> Terminated:
     """Return the termination that a kubelet reports when CCF exits unexpectedly."""
     if pod.failed_to_write:  # From 7.0.19 on, the message need not mention disk space.
         return Terminated(134, "Error", "Ledger operations task failed with exception: Failed to write entry to ledger")
+    if pod.process is not None and pod.process.failed_task is not None:  # The stack trace has displaced the cause.
+        return Terminated(139, "Error", "  #11: start_thread\nFatal error: Task failed with an exception\n")
     return Terminated(134, "Error") if pod.image == CRASHING_IMAGE else Terminated(137, _why_killed(pod))
 
 

@@ -5307,6 +5307,10 @@ spec:
                     type: array
                     items:
                       type: string
+                  undecryptableSeqnos:
+                    type: array
+                    items:
+                      type: integer
                   olderLedgers:
                     description: Internal.
                     type: object
@@ -6590,6 +6594,11 @@ spec:
                         memory:
                           description: Internal.
                           type: string
+                    undecryptableSeqnos:
+                      description: Internal.
+                      type: array
+                      items:
+                        type: integer
                     candidates:
                       type: object
                       additionalProperties:

@@ -95,6 +95,7 @@ class EventReason(StrEnum):
 
     # A recovery needs a decision, or has received one.
     APPROVAL_REQUIRED = "ApprovalRequired"
+    LEDGER_UNDECRYPTABLE = "LedgerUndecryptable"
     MAY_HAVE_OPENED = "MayHaveOpened"
     NOTHING_RECOVERED = "NothingRecovered"
     TWO_SERVICES = "TwoServices"

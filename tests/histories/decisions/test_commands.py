@@ -25,6 +25,7 @@ from model.kubernetes_model import COPYING_RUNTIME
 from model.site_history import Site, active_site
 from model.steps.scenarios import kill, reconcile_until
 from model.steps.stalls import with_full_nodes, with_stuck_backups
+from model.steps.undecryptable import after_failed_decryption
 from model.world import World
 from support.domain.both_services import two_services_observation, two_services_status
 from support.domain.given import (
@@ -182,6 +183,10 @@ def volumes_taken() -> Observation:
     return lost(world).observe()
 
 
+def ledger_undecryptable() -> Observation:
+    return after_failed_decryption().observe()
+
+
 def may_have_opened() -> Observation:
     world = awaiting_members()
     for name in world.living():
@@ -309,6 +314,7 @@ SCENARIOS: dict[Callable[[], Observation], tuple[Reason, set[Action]]] = {
     nothing_recovered: (Reason.NOTHING_RECOVERED, {Action.ABORT}),
     something_may_be_missing: (Reason.APPROVAL_REQUIRED, {Action.APPROVE}),
     may_have_opened: (Reason.MAY_HAVE_OPENED, {Action.APPROVE}),
+    ledger_undecryptable: (Reason.LEDGER_UNDECRYPTABLE, {Action.PIN}),
     doubted: (Reason.LOSS_DOUBTED, {Action.ABORT}),
     doubted_while_a_volume_is_fenced: (Reason.LOSS_DOUBTED, {Action.ABORT}),
     fell_back_to_virtual: (Reason.PLATFORM_MISMATCH, set()),

@@ -24,6 +24,7 @@ from histories.mutations import (
     openings,
     service,
     sites,
+    undecryptable,
     verdicts,
 )
 from histories.mutations.mutation import PACKAGE, Mutation, UnitTest
@@ -46,6 +47,7 @@ FAMILIES = (
     components,
     offers,
     openings,
+    undecryptable,
     verdicts,
 )
 MUTATIONS = [mutation for family in FAMILIES for mutation in family.MUTATIONS]
@@ -74,8 +76,9 @@ def test_every_decision_rule_has_an_invariant_or_a_listed_exception() -> None:
     endpoints, zones and foreign nodes. Rules 33 to 36, 41 and 42 need an archive, and rule 37 needs a drill. The
     histories with hangs check rules 38 to 40 and 43, and those with admission webhooks check rules 44 and 45.
     Those with foreign joiners check rules 46 and 47, and those with late hosts check rule 48.
+    Those with a ledger that cannot be decrypted check rule 50.
     """
-    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, *range(32, 49)} == RULES
+    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, *range(32, 49), 50} == RULES
 
 
 def test_no_effect_deletes_a_volume() -> None:

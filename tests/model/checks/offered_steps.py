@@ -82,10 +82,7 @@ def _lost_after(original: History, commands: list[str]) -> set[Entry]:
     history = deepcopy(original, {id(status): status for status in original.statuses[:-1]})
     committed = set(history.committed.values())
     history.check = history.invariants.check_written = lambda *_: None  # They would stop the trial at the loss.
-    manifests = [command for command in commands if "CCFRecoveryDecision" in command]
-    for command in manifests or commands:
-        _run(history, command)
-        history.reconcile()
+    _run_all(history, commands)
     for seconds in (0, 70, 700, 0):  # This outlasts the deadlines of pods that cannot start.
         history.pass_time(seconds)
         history.settle(25)
@@ -93,6 +90,18 @@ def _lost_after(original: History, commands: list[str]) -> set[Entry]:
         history.submit_shares()
     leader = history.recovering_leader() or history.leader()
     return committed - set(leader.log) if leader is not None else set()
+
+
+def follow_step(history: History, step: OfferedStep) -> None:
+    """Run the commands of a step as they are printed."""
+    _run_all(history, step.commands)
+
+
+def _run_all(history: History, commands: list[str]) -> None:
+    manifests = [command for command in commands if "CCFRecoveryDecision" in command]
+    for command in manifests or commands:
+        _run(history, command)
+        history.reconcile()
 
 
 def _run(history: History, command: str) -> None:

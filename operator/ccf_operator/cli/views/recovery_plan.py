@@ -39,6 +39,7 @@ from ccf_operator.domain.recovery.data_loss.verdict import judge_data_loss
 from ccf_operator.domain.recovery.nodes_to_confirm import nodes_to_confirm
 from ccf_operator.domain.recovery.older_volumes import volumes_without_candidate
 from ccf_operator.domain.recovery.ranking import best_candidate, recovered_candidates
+from ccf_operator.domain.recovery.undecryptable import avoiding_candidates
 from ccf_operator.model import names
 
 _ARCHIVE_REASONS = (
@@ -141,8 +142,9 @@ def _choices_of_ledger(network: Network, attempt: Attempt) -> Choices:
     ranking = recovered_candidates(attempt.candidates)
     if not ranking:
         return ()
+    usable = avoiding_candidates(attempt)  # Only the operator's next step offers to retry a ledger that has failed.
     if why_refused(network, Action.APPROVE) is not None:
-        pins = [decide(network, Action.PIN, f"Recovers up to TxID {c.tx_id}.", volume=c.volume) for c in ranking]
+        pins = [decide(network, Action.PIN, f"Recovers up to TxID {c.tx_id}.", volume=c.volume) for c in usable]
         return _if_possible(network, Action.PIN, *pins)
     if attempt.reason is Reason.MAY_HAVE_OPENED:
         return (decide(network, Action.APPROVE, "Accepts the loss of that service's transactions."),)
@@ -150,7 +152,7 @@ def _choices_of_ledger(network: Network, attempt: Attempt) -> Choices:
     is_best_in_doubt = bool(attempt.forks or attempt.pinned) or best.volume in attempt.tried
     others = [
         decide(network, Action.PIN, f"Recovers up to TxID {c.tx_id} instead.", volume=c.volume)
-        for c in ranking
+        for c in usable
         if c is not best and (c.tx_id == best.tx_id or is_best_in_doubt)  # A shorter one otherwise only loses more.
     ]
     approval = decide(network, Action.APPROVE, f"Recovers up to TxID {best.tx_id}.")
@@ -296,7 +298,8 @@ def _is_loss_assessed(attempt: Attempt) -> bool:
     Until then, an empty `possible_loss` does not mean that no data is lost.
     """
     waits = attempt.phase is AttemptPhase.AWAITING_APPROVAL and bool(recovered_candidates(attempt.candidates))
-    return attempt.winner is not None or (waits and attempt.reason not in _ARCHIVE_REASONS)
+    has_choice = attempt.reason not in (*_ARCHIVE_REASONS, Reason.LEDGER_UNDECRYPTABLE)
+    return attempt.winner is not None or (waits and has_choice)
 
 
 def _ranking(network: Network, attempt: Attempt, now: datetime) -> RenderableType:

@@ -38,6 +38,7 @@ from ccf_operator.domain.effects import (
     ReleasePod,
     UngatePod,
 )
+from ccf_operator.domain.nodes.abort_causes import is_cause_of_abort_awaited
 from ccf_operator.domain.nodes.liveness import is_selected_by_service
 from ccf_operator.domain.nodes.pod_progress import may_have_started, pod_state
 from ccf_operator.domain.nodes.termination import (
@@ -51,7 +52,6 @@ from ccf_operator.domain.observation import (
     MachineView,
     Observation,
     PodView,
-    is_abort_unexplained,
     is_attestation_refused,
 )
 from ccf_operator.domain.spec_digests import spec_of_node
@@ -224,8 +224,10 @@ def _may_be_released(context: ReadOnlyContext, record: NodeRecord, pod: PodView)
     """Return whether the pod of a terminated node is no longer needed and can be removed without losing a ledger."""
     observation = context.observation
     wanted = record.stop is not None or pod.deleting or hinders_recreation(observation, pod)
-    unread = (is_attestation_refused(pod) or is_abort_unexplained(pod)) and pod.uid not in observation.probes
+    unread = is_attestation_refused(pod) and pod.uid not in observation.probes
     if unread and record.ended is not None and observation.now - record.ended.at < LOG_AWAITED:
+        return False
+    if is_cause_of_abort_awaited(context, record):
         return False
     return wanted and not is_log_awaited(context, record) and claim_held_by(observation, pod) is None
 

@@ -28,6 +28,7 @@ from ccf_operator.domain.recovery.standing_approval import (
     may_apply_at_deadline,
     nodes_on_deleted_hosts,
 )
+from ccf_operator.domain.recovery.undecryptable import is_lossless_alternative
 from ccf_operator.domain.sentences import join_sentences
 
 WAIT = "The operator checks again automatically, and you lose no data by waiting."
@@ -295,6 +296,8 @@ def _of_naming_nodes(nodes: Sequence[str]) -> Consequence:
 
 
 def _of_pin(stakes: Stakes, volume: str | None) -> Consequence:
+    if volume is not None and is_lossless_alternative(stakes.status, volume):
+        return LOSES_NOTHING
     loss = f"A pin selects volume {volume} even if another has more. You can lose the transactions that it lacks."
     return Harmful(describe_waiting(stakes), join_sentences(loss, *_who_accepts_loss_after_choice(stakes, "a pin")))
 

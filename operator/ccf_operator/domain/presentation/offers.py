@@ -50,7 +50,8 @@ def commands_for(context: ReadOnlyContext) -> NetworkCommands:
 def decision(context: ReadOnlyContext, action: Action, token: str, *, volume: str | None = None) -> Offer:
     """Create a CCFRecoveryDecision."""
     commands = commands_for(context)
-    plugin = commands.plugin(f"recovery {action.lower()}", *(("--volume", volume) if volume is not None else ()))
+    flag = ("--volume",) if action is Action.ADOPT else ()  # The other commands take the volume as an argument.
+    plugin = commands.plugin(f"recovery {action.lower()}", *((*flag, volume) if volume is not None else ()))
     consequence = consequences.of_decision(stakes_of(context), action, volume=volume)
     return Offer(plugin, consequence, commands.decide(action, token, volume=volume))
 

@@ -47,10 +47,16 @@ class MemberClient(GovernanceClient):
     async def pass_proposal(
         self, members: Sequence[Member], actions: Sequence[Action], *, commit_timeout: float = 30.0
     ) -> Proposal:
-        """Submit a proposal as the first member, vote yes with each member until it is accepted, and wait for the
-        commit.
+        """Like `accept_proposal`, but also wait for the commit. Can raise NotCommitted too."""
+        state = await self.accept_proposal(members, actions)
+        if state.transaction_id is not None:
+            await self.wait_for_commit(state.transaction_id, timeout=commit_timeout)
+        return state
 
-        Raises NotAccepted, NotCommitted or GovernanceError.
+    async def accept_proposal(self, members: Sequence[Member], actions: Sequence[Action]) -> Proposal:
+        """Submit a proposal as the first member, and vote yes with each member until it is accepted.
+
+        Raises NotAccepted or GovernanceError.
         """
         state = await self.propose(members[0], actions)
         for member in members:
@@ -59,8 +65,6 @@ class MemberClient(GovernanceClient):
             state = await self.vote(member, state.proposal_id)
         if state.state != VotingState.ACCEPTED:
             raise NotAccepted(f"proposal {state.proposal_id} is {state.state} after {state.ballots} ballots")
-        if state.transaction_id is not None:
-            await self.wait_for_commit(state.transaction_id, timeout=commit_timeout)
         return state
 
     async def encrypted_share(self, member: Member) -> str:

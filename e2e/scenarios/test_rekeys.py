@@ -1,0 +1,98 @@
+"""The network of `init --unattended` survives rekeys while clients write."""
+
+import re
+
+import pytest
+
+from e2e.harness.documentation_reader import open_terminal
+from e2e.harness.recommended_setup import open_recommended
+from e2e.harness.rekeys import busy_clients, needs_real_ccf, rekey
+from e2e.harness.running_agents import documented_settings, running_agents, wait_until_witnessed
+from support.docs.pages import Reading
+
+pytestmark = [pytest.mark.alone, pytest.mark.ccf_release, needs_real_ccf]
+
+REKEYS = 20
+
+
+def wait_for_all_nodes(bank):
+    bank.writer.wait_for_more(5, within=90)
+    bank.wait_for(
+        "every node is back",
+        lambda status: (status["reason"], status["readyNodes"], len(status["nodes"])) == ("Running", "3/3", 3),
+        within=300,
+    )
+
+
+@pytest.mark.extended
+def test_rekeys_need_no_recovery_and_no_administrator(setting):
+    bank = open_recommended(setting)
+    bank.writer.start()
+    stalls = 0
+    with busy_clients(bank):
+        for _ in range(REKEYS):
+            wait_for_all_nodes(bank)
+            stalls += not rekey(bank)
+        wait_for_all_nodes(bank)
+    print(f"{stalls} of {REKEYS} rekeys stalled. The client's longest gap was {bank.writer.longest_pause():.1f} s.")
+    stops = [event for event in bank.events() if event["reason"] == "RekeyStalled"]
+    assert (len(stops), bank.status()["recoveries"], bank.kubectl.list("ccfrecoverydecisions")) == (stalls, 0, [])
+    bank.check_nothing_is_missing()
+
+
+def sign_without_a_reservation(terminal, agent, command):
+    """Run a command of docs/runbooks/agent-refused.md with the state, the policy and the keys of a stopped agent."""
+    files = agent.directory
+    return terminal.run(
+        f"CCF_MEMBER_CERT={files}/cert.pem CCF_MEMBER_KEY={agent.key_file} "
+        f"CCF_MEMBER_ENC_KEY={agent.encryption_key_file} "
+        f"kubectl ccf {command} --url {agent.url} --witness {agent.state_dir}/state.json --policy {files}/policy.json "
+        "--accept-failed-check OneSuccessor --yes"
+    )
+
+
+@pytest.mark.extended
+def test_network_that_loses_its_majority_during_a_stall_reopens_by_the_runbook(setting, tmp_path):
+    page = Reading("runbooks/ledger-undecryptable.md", __file__)
+    bank = open_recommended(setting)
+    bank.writer.start()
+    with running_agents(bank, **documented_settings(bank)) as agents, open_terminal(setting, tmp_path) as terminal:
+        primary, backups = bank.primary(), bank.backups()
+        bad_volume = next(record["volume"] for record in bank.records() if record["name"] == primary)
+        with busy_clients(bank):
+            assert not all(rekey(bank) for _ in range(3 * REKEYS)), "CCF no longer has the race."
+        bank.kill(*backups)
+
+        bank.wait_for("the operator asks for a pin", lambda it: it["reason"] == "LedgerUndecryptable", within=400)
+        [plan] = [terminal.run(block.text) for block in page.section("1. Read the plan")]
+        print(plan)
+        volume = re.search(r"kubectl ccf recovery pin bank (\S+)", plan)[1]
+        assert volume != bad_volume
+        terminal.run(f"VOLUME={volume}")
+        for block in page.section("2. Pin a ledger"):
+            terminal.run(block.text)
+        bank.wait_for_phase("AwaitingMembers", within=180)
+        [history] = [terminal.run(block.text) for block in page.section("3. Reopen the service")]
+        assert "The service of attempt 1 was never opened" in " ".join(history.split())
+        page.finish()
+
+        refusing = [agent for agent in agents if "recovery_share" in agent.signed()]
+        for agent in refusing:
+            agent.wait_for_refusal("OneSuccessor")
+            agent.stop()
+        for agent in refusing:
+            if bank.status()["reason"] == "AcceptService":
+                print(sign_without_a_reservation(terminal, agent, "open"))
+        for agent in refusing:
+            if bank.status()["phase"] == "AwaitingMembers":
+                print(sign_without_a_reservation(terminal, agent, "submit-share"))
+        bank.wait_for_recovered(within=180)
+
+        certificate = tmp_path / "service_cert.pem"
+        certificate.write_text(bank.identity()["service_cert.pem"])
+        for agent in refusing:
+            agent.start().wait_for_refusal("OneSuccessor")
+            assert agent.run("trust", str(certificate)).returncode == 0
+        bank.writer.wait_for_more(5)
+        wait_until_witnessed(bank, agents)
+    bank.check_nothing_is_missing()

@@ -41,6 +41,11 @@ class ReadPlan:
     probe: tuple[Identity, ...] = ()
     """For each identity, call `is_answering` with each known address."""
 
+    @property
+    def lacks_governance(self) -> bool:
+        """Whether the open service's governance has never been read, or the previous poll has missed it."""
+        return self.witness is not None and not self.witness.is_governance_current
+
 
 @dataclass(frozen=True)
 class Observation:

@@ -10,6 +10,7 @@ from functools import partial
 from ccf_operator.agent.observation import Observation, Problem, missed_service, plan_reads
 from ccf_operator.agent.settings import Settings
 from ccf_operator.agent.sites import Sites
+from ccf_operator.ccf.overload import Patience
 from ccf_operator.member import reading
 from ccf_operator.member.agent_state import State
 from ccf_operator.member.connection import Connection, connect
@@ -22,6 +23,12 @@ from ccf_operator.runtime.cancellation import cancel_and_wait
 
 SLOW_CONNECTION = 1.0
 """After how many seconds without a connection a poll starts to probe, and the pause between those probes."""
+UNTIL_NEXT_COMMIT = Patience(5.0)
+"""For a poll that lacks the governance. An overloaded service admits a few requests after each commit.
+
+The agent needs one complete read to learn the shares that an opening or a rekey issues. A shorter wait than the time
+between two commits would abandon every read, for as long as the load lasts.
+"""
 _PROBLEMS = {Unreachable: Problem.UNREACHABLE, Untrusted: Problem.UNTRUSTED, RolledBack: Problem.ROLLED_BACK}
 
 
@@ -49,6 +56,8 @@ async def observe(
         # A probe can take seconds, so the view is read after it. The time is that of the probes, so that a node cannot
         # make the waiting time for the old service pass by responding slowly.
         found = replace(await _timed_probes(plan.probe, sites, connection), summary=summary)
+        if connection and plan.lacks_governance:
+            stack.enter_context(connection.client.with_patience(UNTIL_NEXT_COMMIT))
         try:
             if connection and plan.view:
                 common = None

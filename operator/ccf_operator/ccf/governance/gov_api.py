@@ -11,8 +11,8 @@ import re
 import secrets
 import ssl
 import time
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import aclosing, suppress
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import aclosing, contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from functools import cached_property, lru_cache, partial
@@ -260,6 +260,15 @@ class GovernanceClient:
 
     async def close(self) -> None:
         await self._transport.aclose()
+
+    @contextmanager
+    def with_patience(self, patience: Patience) -> Iterator[None]:
+        """Use another `patience` for the requests of this block."""
+        usual, self._patience = self._patience, patience
+        try:
+            yield
+        finally:
+            self._patience = usual
 
     async def send(self, message: Message) -> Any:
         """POST a signed message and return the JSON of the reply, or None if it is empty. Raises GovernanceError."""

@@ -6,7 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from ccf_operator.member.connection import connect
+from ccf_operator.ccf.governance.gov_api import Answer, GovernanceClient
+from ccf_operator.member.connection import Incomplete, connect
 from ccf_operator.member.descent import check_descent
 from ccf_operator.member.receipts import receipt_of
 from ccf_operator.model.txid import TxID
@@ -86,12 +87,35 @@ async def test_agent_catches_up_only_after_the_missed_service_stops(agents):
     await follows(agents, second)
 
 
+async def test_agent_waits_for_a_node_that_cannot_produce_the_receipt_yet(agents, monkeypatch):
+    await recover_by_hand(agents, "first")
+    second = await recover_by_hand(agents, "second")
+    read = GovernanceClient.read
+
+    async def still_looking(client, path, **query):
+        return Answer(202, None, None) if path.startswith("/node/receipt") else await read(client, path, **query)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(GovernanceClient, "read", still_looking)
+        await agents.members[0].loop.poll()
+    status = agents.members[0].status()
+    assert (status["verdict"], status["failedChecks"]) == ("Unreadable", [])
+    await follows(agents, second)
+
+
+async def has_receipt(client, tx_id):
+    try:
+        return await receipt_of(client, tx_id) is not None
+    except Incomplete:
+        return False
+
+
 async def test_only_the_witnessed_receipt_with_the_open_services_endorsement_is_proof(agents):
     known = agents.members[0].loop.report.witnessed
 
     async def receipt_from(node, tx_id):
         async with connect(url_of(node)) as connection:
-            await until(lambda: receipt_of(connection.client, tx_id))
+            await until(lambda: has_receipt(connection.client, tx_id))
             return connection.summary.identity, json.loads(await receipt_of(connection.client, tx_id))
 
     first = await recover_by_hand(agents, "first")

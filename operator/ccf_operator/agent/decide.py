@@ -14,7 +14,7 @@ from enum import StrEnum
 
 from ccf_operator.agent import blind_time, opening_steps
 from ccf_operator.agent.memory import Memory, remember
-from ccf_operator.agent.observation import Observation, Problem
+from ccf_operator.agent.observation import Observation, Problem, missed_service
 from ccf_operator.agent.opening_steps import ActionKind
 from ccf_operator.agent.settings import Mode, Settings
 from ccf_operator.ccf.states import MemberStatus, ServiceState
@@ -109,6 +109,8 @@ def decide(state: State, observation: Observation, settings: Settings, now: date
         return _refuse(idle, check, f"The service with key {key} answers, but the agent has left or abandoned it.")
     if summary.status == ServiceState.OPENING:
         return _refuse(idle, CheckName.LINEAGE, f"The service with key {key} is new, and was not recovered.")
+    if observation.problem and observation.descent is None and missed_service(state, view):
+        return idle  # The proof of descent was not read, which does not show that the service has none.
     if view is not None and summary.status == ServiceState.OPEN:
         return _consider_following(idle, observation, view, settings, now)
     if view is not None and summary.status in AWAITING_MEMBERS and observation.problem is None:

@@ -84,7 +84,9 @@ class VotingState(StrEnum):
 
 
 class TransactionStatus(StrEnum):
-    """The final outcome of a transaction, from `status` of `/node/tx`."""
+    """What a node knows of a transaction, from `status` of `/node/tx`. Only the last two values are final."""
 
+    UNKNOWN = "Unknown"
+    PENDING = "Pending"
     COMMITTED = "Committed"
     INVALID = "Invalid"

@@ -63,7 +63,7 @@ async def read_view(connection: Connection, ask: Iterable[TxID] = (), member_id:
 
     The service had the same status before and after the reading. In particular, the nodes of a view in
     WaitingForRecoveryShares were listed after the service stopped trusting joiners automatically. Such a view also
-    has the encrypted share of `member_id`.
+    has the encrypted share of `member_id`. Raises Incomplete if the node has not committed the recovered ledger yet.
     """
     ask = tuple(ask)
     async with _errors(connection):
@@ -83,6 +83,10 @@ async def _read_view(client: GovernanceClient, summary: Summary, ask: tuple[TxID
     if summary.recovery_count > 0:
         previous = responses.parse_previous(await client.get("/node/service/previous_identity"))
     transactions = {tx_id: await client.transaction_status(str(tx_id)) for tx_id in ask}
+    for tx_id, status in transactions.items():
+        is_recovered = summary.create_tx_id is not None and tx_id.seqno < summary.create_tx_id.seqno
+        if is_recovered and status in (TransactionStatus.PENDING, TransactionStatus.UNKNOWN):
+            raise Incomplete(f"node {summary.node_id[:8]} is catching up, and has not reached transaction {tx_id}")
     governance = await _read_governance(client)
     records, members = _Records(client), [member.member_id for member in governance.members]
     proposals: list[ProposalState] = []

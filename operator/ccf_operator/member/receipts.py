@@ -13,7 +13,7 @@ from http import HTTPStatus
 from ccf_operator.ccf.governance.gov_api import Answer, GovernanceClient, GovernanceError
 from ccf_operator.ccf.ledger.receipts import BadReceipt, proven_transaction
 from ccf_operator.inputs import limits
-from ccf_operator.member.errors import Untrusted
+from ccf_operator.member.errors import Incomplete, Untrusted
 from ccf_operator.member.records import Identity, Summary
 from ccf_operator.member.responses import parse_view_history
 from ccf_operator.model.text import printable_line
@@ -50,11 +50,14 @@ async def latest_receipt(
 
 
 async def receipt_of(client: GovernanceClient, tx_id: TxID) -> bytes | None:
-    """Return the unverified receipt of a transaction, or None if the node does not provide it."""
+    """Return the unverified receipt of a transaction, or None if the node refuses it.
+
+    Raises Incomplete if the node does not respond, or is still looking. It may be catching up, so that proves nothing.
+    """
     try:
         return await _fetch(client, tx_id, RETRY_DELAYS)
-    except _Unavailable, GovernanceError:
-        return None
+    except (_Unavailable, GovernanceError) as error:
+        raise Incomplete(f"the node cannot produce the receipt for transaction {tx_id} yet") from error
 
 
 async def _fetch(client: GovernanceClient, tx_id: TxID, delays: tuple[float, ...]) -> bytes | None:

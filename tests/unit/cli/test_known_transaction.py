@@ -2,11 +2,14 @@
 
 from contextlib import nullcontext
 from dataclasses import replace
+from types import SimpleNamespace
 
 import httpx
 import pytest
 
 from ccf_operator.ccf.governance.gov_api import GovernanceClient
+from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.sessions import catching_up
 from ccf_operator.cli.sessions.knowledge import Knowledge
 from ccf_operator.cli.sessions.member_checks import with_knowledge_checks, with_opening_checks
 from ccf_operator.cli.sessions.service import Expected, ServiceFinding
@@ -26,7 +29,14 @@ VIEWS = [2] * 50 + [6] * 50 + [8] * 10
 """The view of each seqno. The ledger was recovered up to 6.100, and the new service has committed ten transactions."""
 
 
+def reporting_primary(node_id):
+    network = {"service_status": "Open", "service_certificate": SERVICE, "recovery_count": 1, "primary_id": node_id}
+    return httpx.Response(200, json=network)
+
+
 def ledger(request):
+    if request.url.path == "/node/network":
+        return reporting_primary("a" * 64)
     assert request.url.path == "/node/tx"
     requested = TxID.parse(request.url.params["transaction_id"])
     if requested.seqno <= len(VIEWS):
@@ -38,7 +48,8 @@ def ledger(request):
 
 async def checked(known, node=ledger, *, recovering=True, created=TxID(8, 101)):  # noqa: B008
     client = GovernanceClient("node:8080", SERVICE, transport=httpx.MockTransport(node))
-    session = cluster_session(None, Expected(SERVICE, "b" * 64, "c" * 64 if recovering else None), client=client)
+    expected = Expected(SERVICE, "b" * 64, "c" * 64 if recovering else None)
+    session = cluster_session(SimpleNamespace(name="bank"), expected, client=client)
     session = replace(session, known=Knowledge(tx_id=TxID.parse(known)))
     [found] = (await with_knowledge_checks(session, previous="c" * 64, create_tx_id=created, recovery_count=1)).checks
     assert found.name is CheckName.NO_ROLLBACK
@@ -66,15 +77,44 @@ async def test_the_ledger_must_contain_the_transaction(known, during_recovery, o
     "answer",
     [
         httpx.Response(200, json={"status": "Pending"}),
-        httpx.Response(200, json={"status": "Archived"}),
         httpx.Response(200, json={}),
         httpx.Response(200, text="Committed"),
         httpx.Response(404),
         httpx.Response(503, json={"error": {"code": "FrontendNotOpen", "message": "KV store is not ready."}}),
     ],
 )
-async def test_any_answer_other_than_committed_is_refused(answer):
-    assert (await checked("2.50", lambda _: answer)).finding is BAD
+async def test_an_answer_that_decides_nothing_is_neither_an_alarm_nor_a_pass(answer, monkeypatch):
+    monkeypatch.setattr(catching_up, "CATCH_UP_TIMEOUT", 0)
+    with pytest.raises(Failure) as failed:
+        await checked("2.50", lambda _: answer)
+    assert failed.value.code in (Exit.NOT_NOW, Exit.REFUSED)
+
+
+async def test_a_status_that_the_plugin_does_not_know_is_refused():
+    assert (await checked("2.50", lambda _: httpx.Response(200, json={"status": "Archived"}))).finding is BAD
+
+
+def backup(*statuses):
+    """Return a node that is not the primary, and reports these statuses in turn."""
+    left = list(statuses)
+
+    def answer(request):
+        is_status = request.url.path == "/node/tx"
+        return httpx.Response(200, json={"status": left.pop(0)}) if is_status else reporting_primary("d" * 64)
+
+    return answer
+
+
+async def test_a_backup_gets_time_to_reach_the_transaction():
+    assert (await checked("2.50", backup("Unknown", "Pending", "Committed"))).finding is GOOD
+
+
+async def test_a_backup_proves_a_loss_only_if_the_recovered_ledger_ends_earlier(monkeypatch):
+    monkeypatch.setattr(catching_up, "CATCH_UP_TIMEOUT", 0)
+    assert (await checked("8.111", backup("Unknown"))).finding is BAD
+    with pytest.raises(Failure) as failed:
+        await checked("8.111", backup("Unknown"), recovering=False)
+    assert failed.value.code is Exit.NOT_NOW
 
 
 async def test_a_node_that_does_not_report_the_start_of_its_service_is_refused():

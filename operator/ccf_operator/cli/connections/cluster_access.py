@@ -28,7 +28,7 @@ from ccf_operator.cli.display.cluster_flags import with_flags
 from ccf_operator.cli.display.formatting import grouped
 from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import consortium, node_changes, proposal_check, share_report
-from ccf_operator.cli.sessions import overload, own_nodes, service
+from ccf_operator.cli.sessions import catching_up, overload, own_nodes, service
 from ccf_operator.cli.sessions.access import Access, NoLog
 from ccf_operator.cli.sessions.knowledge import NOTHING, Knowledge
 from ccf_operator.cli.sessions.member_checks import with_knowledge_checks
@@ -42,7 +42,7 @@ from ccf_operator.model.names import CLIENT_PORT
 
 REQUEST_TIMEOUT = 30.0
 """Seconds for a whole request, which can carry a large proposal through a port forward."""
-READY_TIMEOUT = 5.0
+READY_TIMEOUT = 10.0
 """Seconds that a session waits for its node to become ready for members. A new node usually needs less than one."""
 READY_POLL_SECONDS = 0.2
 
@@ -191,15 +191,16 @@ async def _query_until_ready(open_routes: Routes, network: Network, node: str | 
     """Query the nodes, and repeat that for a short time while the session's node is not ready for members.
 
     A new node refuses their connections until it has committed its certificate (CCF facts §1). The status can ask the
-    members to open the service before then.
+    members to open the service before then. A node can also be catching up, or answer too slowly for one query.
     """
     clock = asyncio.get_running_loop().time
     deadline = clock() + READY_TIMEOUT
     while True:
         node_answers = await query_nodes(open_routes, network, partial(_patience, network, node))
         pod = choose_node(network, node_answers, node)
-        reports_not_ready = node_answers[pod.name].ready_gov is False
-        if not reports_not_ready or clock() >= deadline:
+        answers = node_answers[pod.name]
+        is_ready = answers.ready_gov is not False and not catching_up.why_not_checkable(network, pod.name, answers)
+        if is_ready or clock() >= deadline:
             return node_answers
         await asyncio.sleep(READY_POLL_SECONDS)
 
@@ -225,7 +226,10 @@ async def connect_session(
 ) -> AsyncIterator[Session]:
     """Open a session like `open_session`, from node responses that the caller already has."""
     expected, pod = expected_service(network), choose_node(network, node_answers, node)
-    answers, checks = node_answers[pod.name], tuple(check(network, expected, pod.name, node_answers))
+    answers = node_answers[pod.name]
+    if why := catching_up.why_not_checkable(network, pod.name, answers):
+        raise catching_up.not_ready(why, with_flags(plugin_command("status", network.name)))
+    checks = tuple(check(network, expected, pod.name, node_answers))
     try:
         address = await open_routes.to(pod, CLIENT_PORT)
     except NoRoute as error:
@@ -261,14 +265,15 @@ def choose_node(network: Network, node_answers: Mapping[str, NodeAnswers], node:
     return network.pods[min(reached, key=lambda name: (_rank(network, name, reached[name]), name))]
 
 
-def _rank(network: Network, name: str, answers: NodeAnswers) -> tuple[bool, bool, bool]:
+def _rank(network: Network, name: str, answers: NodeAnswers) -> tuple[bool, bool, bool, bool]:
     """Return what speaks against a node, the most important first."""
     attempt, service = network.status.attempt, answers.network
     winner = attempt.winner if attempt is not None else None
     leads = service is not None and service.primary_id is not None and service.primary_id == answers.node_id
     # A winner that has lost an election accepts no message if it has redirections.
     succeeds_winner = leads and winner is not None and service is not None and service.service_key == winner.public_key
-    return not answers.ready_gov, winner is not None and not (winner.node == name or succeeds_winner), not leads
+    is_not_winner = winner is not None and not (winner.node == name or succeeds_winner)
+    return not answers.ready_gov, bool(catching_up.why_not_checkable(network, name, answers)), is_not_winner, not leads
 
 
 def _named(network: Network, node_answers: Mapping[str, NodeAnswers], node: str) -> Pod:

@@ -10,13 +10,11 @@ from dataclasses import replace
 from datetime import UTC, datetime
 
 from ccf_operator.attestation.policy import Policy
-from ccf_operator.ccf.governance.gov_api import GovernanceError
 from ccf_operator.ccf.governance.parsing import parse_service_nodes
-from ccf_operator.ccf.response_parsing import Unreadable
 from ccf_operator.ccf.states import ServiceState
 from ccf_operator.cli.display.terminal import warn
 from ccf_operator.cli.errors import Exit, Failure
-from ccf_operator.cli.sessions import successor_record
+from ccf_operator.cli.sessions import catching_up, successor_record
 from ccf_operator.cli.sessions.knowledge import Knowledge
 from ccf_operator.cli.sessions.own_nodes import key_holders
 from ccf_operator.cli.sessions.record_files import RECORD_ERRORS
@@ -47,7 +45,7 @@ async def with_knowledge_checks(
 ) -> Session:
     """Add the checks that every command runs: the member's record of the identity, and --known-txid.
 
-    The arguments are what the session's node reports about its service.
+    The arguments are what the session's node reports about its service. Raises Failure if that node is behind.
     """
     known, key = session.known, session.expected.key
     is_recovering = session.expected.recovered_from is not None
@@ -58,9 +56,11 @@ async def with_knowledge_checks(
     elif known.witnessed is not None and session.unconfirmed is None:
         found.append(_check_identity(key, known.witnessed.identity.key))
     if known.tx_id is not None:
+        # A recovered ledger that ends before the transaction lacks it, whatever the node commits later.
+        is_past_end = is_recovering and create_tx_id is not None and known.tx_id.seqno >= create_tx_id.seqno
         finding = ledger_checks.check_transaction(
             known.tx_id,
-            await _transaction_status(session, known.tx_id),
+            None if is_past_end else await catching_up.wait_for_transaction(session, known.tx_id),
             create_tx_id=create_tx_id,
             recovery_count=recovery_count,
             before_recovery=True if is_recovering else None,
@@ -291,11 +291,3 @@ def _check_identity(key: str, known: str) -> Check:
         f"The service does not match your --known-service or --witness file. Your file has key {known[:8]}…, but the "
         f"service has this key: {key}",
     )
-
-
-async def _transaction_status(session: Session, tx_id: TxID) -> str | None:
-    with session.explaining_errors():
-        try:
-            return await session.client.transaction_status(str(tx_id))
-        except GovernanceError, Unreadable:
-            return None

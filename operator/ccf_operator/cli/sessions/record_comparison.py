@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ccf_operator.cli.arguments.target import Target
+from ccf_operator.cli.sessions.catching_up import wait_for_transaction
 from ccf_operator.cli.sessions.record_files import RECORD_ERRORS, latest_records, record_file
 from ccf_operator.cli.sessions.service import Check, ServiceFinding
 from ccf_operator.cli.sessions.session import Session
@@ -21,7 +22,10 @@ from ccf_operator.member.records import ServiceView, Witnessed
 
 
 async def with_record(target: Target, session: Session) -> Session:
-    """Add the record to the member's knowledge if the service continues it, and warn about any difference."""
+    """Add the record to the member's knowledge if the service continues it, and warn about any difference.
+
+    Raises Failure if the session's node has not reached the recorded transaction.
+    """
     forget = target.command("forget-service")
     last_open_key = session.expected.recovered_from or session.expected.key
     try:
@@ -35,6 +39,8 @@ async def with_record(target: Target, session: Session) -> Session:
         return session
 
     session, record = replace(session, known=replace(session.known, records=records)), records[0]
+    if record.identity.key == session.expected.key and record.tx_id is not None:
+        await wait_for_transaction(session, record.tx_id)  # The record can come from a node that is ahead of this one.
     try:
         view = await _read_service(session, record)
     except AccessError as error:

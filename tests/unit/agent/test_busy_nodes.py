@@ -1,4 +1,4 @@
-"""An agent must learn the shares that an opening or a rekey issues, even if the service is overloaded from then on.
+"""An agent meets a node that is overloaded or behind.
 
 The node is a mock behind the agent's real reads, retries and decisions. While it is overloaded, it admits five
 governance requests, and then refuses all of them for 1.3 seconds.
@@ -44,7 +44,7 @@ class Node:
         self.created = TxID(2 + 2 * self.number, 1 + 1000 * self.number)
         self.commit = TxID(self.created.view, self.created.seqno + 20)
         self.admitted, self.refuses_until, self.now = 0, 0.0, 0.0
-        self.rekeys = 0
+        self.rekeys, self.transaction_status = 0, "Committed"
 
     def _refuses(self):
         """Return whether a request is refused. Time passes only here."""
@@ -86,7 +86,7 @@ class Node:
                 "previous_service_identity": identity(SERVICES[self.number - 1]).certificate
             },
             "/node/commit": {"transaction_id": str(self.commit), "view_history": [str(self.created)]},
-            "/node/tx": {"status": "Committed"},
+            "/node/tx": {"status": self.transaction_status},
             "/node/network/nodes": {"nodes": [{"node_id": NODE, "status": "Trusted", "primary": True}]},
             "/node/quotes": {"quotes": [quote]},
             "/gov/service/constitution": "constitution",
@@ -153,3 +153,14 @@ async def test_agent_learns_the_shares_of_a_rekey_during_an_overload(agent):
         assert agent.state.witnessed.tx_id == first.commit
     decision = await agent.polls(second)
     assert (decision.action, decision.failed_checks) == ("SubmitShare", ())
+
+
+@pytest.mark.parametrize(
+    ("status", "verdict"), [("Pending", "Unreadable"), ("Unknown", "Unreadable"), ("Invalid", "Refused")]
+)
+async def test_agent_retries_a_node_that_has_not_committed_the_recovered_ledger(agent, status, verdict):
+    await agent.polls(Node("first", "Open"))
+    second = Node("second", "WaitingForRecoveryShares")
+    second.transaction_status = status
+    decision = await agent.polls(second)
+    assert (decision.verdict, decision.action) == (verdict, "Nothing")

@@ -19,6 +19,7 @@ import httpx
 from ccf_operator.ccf.governance import gov_api
 from ccf_operator.ccf.governance.actions import certificate_time, transition_node_to_trusted, transition_service_to_open
 from ccf_operator.ccf.governance.messages import Action
+from ccf_operator.contract.layout import ONE_WORKER_KEY
 from simulator.config import parse
 from simulator.exits import NodeExit
 from simulator.faults import Faults
@@ -187,7 +188,8 @@ class Sandbox:
         """Build a complete configuration file. `more` holds extra sections, which are merged key by key."""
         directory = self.root / name
         directory.mkdir(exist_ok=True)
-        (directory / "data.json").write_text(json.dumps({"pod": name}))
+        workers = {ONE_WORKER_KEY: True} if more.get("worker_threads") == 0 else {}
+        (directory / "data.json").write_text(json.dumps({"pod": name, **workers}))
         base: dict[str, Any] = {
             "network": {
                 "node_to_node_interface": {"bind_address": f"{host}:8081"},

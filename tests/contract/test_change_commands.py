@@ -38,7 +38,7 @@ async def members(tmp_path, monkeypatch, capsys, constitution):
     save("dave_enc.pem", DAVE.encryption_public_key_pem)
     sandbox = (RealSandbox if EXECUTABLE else Sandbox)(tmp_path, members=[ALICE, BOB], threshold=2)
     try:
-        node = await sandbox.start()
+        node = await sandbox.start(worker_threads=0)
         await sandbox.activate(node)
         await sandbox.open(node)
         save("service_cert.pem", await node.service_certificate())

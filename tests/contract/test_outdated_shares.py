@@ -44,7 +44,7 @@ async def sandbox(tmp_path, monkeypatch, constitution):
 
 @pytest.fixture
 async def node(sandbox):
-    started = await sandbox.start()
+    started = await sandbox.start(worker_threads=0)
     await sandbox.activate(started)
     await sandbox.open(started)
     return started

@@ -28,7 +28,7 @@ MEANINGS = {
     Exit.UNSAFE: "A safety check failed, for example because of a fork or an unexpected node. Nothing was signed.",
     Exit.NOT_FOUND: "The network, node, volume, proposal or file does not exist, or the proposal is no longer open.",
     Exit.CLUSTER: "The Kubernetes API server is unreachable or refused the request.",
-    Exit.UNREACHABLE: "No CCF node responded.",
+    Exit.UNREACHABLE: "No CCF node responded, or none reported whether your message has committed.",
     Exit.REFUSED: "CCF or the operator refused the request, or the operator has not processed the decision yet.",
     Exit.NOT_NOW: "The command does not apply in the network's current phase.",
     Exit.DECLINED: "You declined the confirmation prompt, or there is no terminal to show it.",

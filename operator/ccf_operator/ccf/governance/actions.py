@@ -25,6 +25,7 @@ class ActionName(StrEnum):
     SET_RECOVERY_THRESHOLD = "set_recovery_threshold"
     SET_CONSTITUTION = "set_constitution"
     ADD_SNP_HOST_DATA = "add_snp_host_data"
+    TRIGGER_LEDGER_REKEY = "trigger_ledger_rekey"
     TRIGGER_SNAPSHOT = "trigger_snapshot"
 
 
@@ -143,7 +144,7 @@ def add_snp_uvm_endorsement(did: str, feed: str, svn: str) -> Action:
 
 
 def trigger_ledger_rekey() -> Action:
-    return _action("trigger_ledger_rekey", None)
+    return _action(ActionName.TRIGGER_LEDGER_REKEY, None)
 
 
 def trigger_recovery_shares_refresh() -> Action:

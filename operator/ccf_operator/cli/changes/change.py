@@ -12,6 +12,7 @@ from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.ccf.states import MemberStatus
 from ccf_operator.cli.arguments.target import Target
 from ccf_operator.cli.connections.member_session import Afterwards
+from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import participants, proposal_messages
 from ccf_operator.cli.governance.proposal_file import checked_actions
 from ccf_operator.cli.governance.signing import SigningRequest
@@ -47,7 +48,21 @@ class Change:
     afterwards: Afterwards | None = None
 
     async def build(self, session: Session, member: str) -> SigningRequest | str:
-        """Build the proposal, or a vote if the same proposal is open."""
+        """Build the proposal, or a vote if the same proposal is open.
+
+        A message or a missing member can mean that the change is complete, so each needs a committed state.
+        """
+        try:
+            request = await self._build(session, member)
+        except Failure as failure:
+            if failure.code is Exit.NOT_FOUND and session.access.is_open:
+                await session.require_committed_state()
+            raise
+        if isinstance(request, str) and session.access.is_open:
+            await session.require_committed_state()
+        return request
+
+    async def _build(self, session: Session, member: str) -> SigningRequest | str:
         await proposal_messages.require_member(session, member, MemberStatus.ACTIVE)
         proposal = await self.resolve(session)
         if isinstance(proposal, str):

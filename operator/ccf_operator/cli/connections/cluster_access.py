@@ -30,6 +30,7 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance import consortium, node_changes, proposal_check, share_report
 from ccf_operator.cli.sessions import catching_up, overload, own_nodes, service
 from ccf_operator.cli.sessions.access import Access, NoLog
+from ccf_operator.cli.sessions.commit_wait import Connect
 from ccf_operator.cli.sessions.knowledge import NOTHING, Knowledge
 from ccf_operator.cli.sessions.member_checks import with_knowledge_checks
 from ccf_operator.cli.sessions.service import Expected, check, expected_service, recovered_up_to
@@ -38,7 +39,7 @@ from ccf_operator.domain.backup_text import describe_backup, restored_backups
 from ccf_operator.inputs import limits
 from ccf_operator.member.connection import Connection, Untrusted, connect
 from ccf_operator.model.command_lines import plugin_command
-from ccf_operator.model.names import CLIENT_PORT
+from ccf_operator.model.names import CLIENT_PORT, authority
 
 REQUEST_TIMEOUT = 30.0
 """Seconds for a whole request, which can carry a large proposal through a port forward."""
@@ -62,6 +63,10 @@ class ClusterAccess:
         return {one.node_id: one.name for one in self.network.status.nodes if one.node_id is not None}
 
     @property
+    def one_worker_nodes(self) -> Set[str]:
+        return {one.node_id for one in self.network.status.nodes if one.node_id is not None and one.has_one_worker}
+
+    @property
     def is_open(self) -> bool:
         return self.network.status.attempt is None and self.network.status.service.opened_at is not None
 
@@ -72,6 +77,10 @@ class ClusterAccess:
     @property
     def node_advice(self) -> str:
         return "Check the node that you selected with --node, or omit that option to let the plugin select one."
+
+    @property
+    def nodes_advice(self) -> str:
+        return f"To check the nodes, run:\n  {self.status_command}"
 
     def command(self, verb: str, *arguments: str) -> str:
         return with_flags(
@@ -152,6 +161,26 @@ class ClusterAccess:
             if (found.node_id, found.identity.key) != (self.answers.node_id, service_key):
                 raise Untrusted(f"node {found.node_id[:8]} of service {found.identity.key[:8]} responded instead")
             yield connection
+
+    def connections(self, expected: Expected) -> Sequence[Connect]:
+        pods = self.network.pods
+        is_direct = any(self.address == authority(pod.ip, CLIENT_PORT) for pod in pods.values() if pod.ip)
+        route = Route.DIRECT if is_direct else Route.FORWARD
+        return [
+            partial(self._new_connection, pods[name], route, expected, node_id)
+            for node_id, name in self.node_names.items()
+            if name in pods and pods[name].running
+        ]
+
+    @asynccontextmanager
+    async def _new_connection(
+        self, pod: Pod, route: Route, expected: Expected, node_id: str
+    ) -> AsyncIterator[GovernanceClient]:
+        async with (
+            routes(self.kubectl.within(self.network.namespace), route) as own_routes,
+            _client(await own_routes.to(pod, CLIENT_PORT), expected, node_id) as client,
+        ):
+            yield client
 
     async def report_share(self, out: Console, service_key: str, reply: Mapping[str, Any], member: str) -> None:
         await share_report.report_share(out, self.kubectl, self.network, service_key, reply, member)

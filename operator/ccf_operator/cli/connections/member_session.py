@@ -26,6 +26,7 @@ from ccf_operator.cli.governance.policy_check import NO_POLICY, PolicyCheck
 from ccf_operator.cli.governance.proposal_messages import opens_service, recheck_actions, supported_actions
 from ccf_operator.cli.governance.share_order import require_usable_shares
 from ccf_operator.cli.governance.signing import SigningResult, document
+from ccf_operator.cli.governance.sole_node import require_safe_rekey
 from ccf_operator.cli.sessions.knowledge import load_knowledge
 from ccf_operator.cli.sessions.member_checks import (
     record_choice,
@@ -86,6 +87,7 @@ async def require_allowed(session: Session, request: Request, policy: PolicyChec
     # Only the commands that sign nothing but an opening or a share start with the checks of an opening.
     actions = await supported_actions(session, request) if session.offered is None else ()
     await require_usable_shares(session, actions)
+    await require_safe_rekey(session, actions)
     if session.expected.recovered_from is not None and (is_share or opens_service(actions)):
         session = await with_opening_checks(session, policy.policy)
         confirmation.show_checks(out, session.checks)

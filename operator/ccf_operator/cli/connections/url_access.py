@@ -9,12 +9,14 @@ from __future__ import annotations
 from collections.abc import AsyncIterator, Mapping, Sequence, Set
 from contextlib import AsyncExitStack, asynccontextmanager, nullcontext
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any
 
 from rich.console import Console
 
 from ccf_operator.api.governance_status import SharesStatus
 from ccf_operator.ccf.governance.actions import remove_node, transition_node_to_trusted
+from ccf_operator.ccf.governance.gov_api import GovernanceClient
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.ccf.node_responses import NodeRow
 from ccf_operator.ccf.response_parsing import parse_previous_identity
@@ -26,6 +28,7 @@ from ccf_operator.cli.errors import Exit, Failure
 from ccf_operator.cli.governance.proposal_check import foreign_node, opening_problem
 from ccf_operator.cli.sessions import overload
 from ccf_operator.cli.sessions.access import Access, NoLog
+from ccf_operator.cli.sessions.commit_wait import Connect
 from ccf_operator.cli.sessions.knowledge import NOTHING, Knowledge
 from ccf_operator.cli.sessions.member_checks import with_knowledge_checks
 from ccf_operator.cli.sessions.service import Check, Expected, ServiceFinding, recovered_up_to
@@ -53,6 +56,10 @@ class UrlAccess:
         return {}  # a node chooses its own name, so showing that name could mislead the member
 
     @property
+    def one_worker_nodes(self) -> Set[str]:
+        return frozenset()
+
+    @property
     def is_open(self) -> bool:
         return self.connection.summary.status == ServiceState.OPEN
 
@@ -63,6 +70,10 @@ class UrlAccess:
     @property
     def node_advice(self) -> str:
         return "Check --url."
+
+    @property
+    def nodes_advice(self) -> str:
+        return "The cluster administrator can tell you whether every node is back."
 
     def command(self, verb: str, *arguments: str) -> str:
         return self.target.command(verb, *arguments, *self.repeated.accepted_by(verb))
@@ -116,6 +127,16 @@ class UrlAccess:
 
     def connected(self, service_key: str) -> nullcontext[Connection]:
         return nullcontext(self.connection)
+
+    def connections(self, expected: Expected) -> Sequence[Connect]:
+        return [partial(self._another_node, expected.key)]
+
+    @asynccontextmanager
+    async def _another_node(self, service_key: str) -> AsyncIterator[GovernanceClient]:
+        async with connect(self.connection.url, avoid=self.connection.summary.node_id) as connection:
+            if connection.summary.identity.key != service_key:
+                raise Untrusted(f"another service now responds at {self.connection.url}")
+            yield connection.client
 
     async def report_share(self, out: Console, service_key: str, reply: Mapping[str, Any], member: str) -> None:
         """Do nothing, because the report is a Kubernetes Event."""

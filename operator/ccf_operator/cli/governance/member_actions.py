@@ -41,13 +41,18 @@ async def build_ack(session: Session, member: str) -> SigningRequest | str:
 
 
 def build_proposal(file: Path) -> Build:
-    """Return a builder that proposes the actions in a file. Raises Failure if the file is invalid."""
+    """Return a builder that proposes the actions in a file. Raises Failure if the file is invalid.
+
+    If an earlier run lost only its vote, the builder repeats that vote instead of creating a second proposal.
+    """
     actions = read_proposal(file)
 
     async def build(session: Session, member: str) -> SigningRequest | str:
         await proposal_messages.require_member(session, member, MemberStatus.ACTIVE)
         await participants.warn_about_shared_keys(session, actions)
         await participants.warn_about_recovery(session, actions)
+        if (unfinished := await proposal_messages.lacking_own_vote(session, actions, member)) is not None:
+            return proposal_messages.vote(session, unfinished, member, messages.YES, "A vote for")
         return proposal_messages.propose_actions(session, actions, name_of(file))
 
     return build

@@ -172,6 +172,19 @@ async def propose_or_vote(
     return propose_actions(session, actions, source)
 
 
+async def lacking_own_vote(session: Session, actions: Sequence[Action], member: str) -> Proposed | None:
+    """Return an open proposal of exactly these actions that the member has submitted but not voted on, or None."""
+    content = messages.proposal(actions, session.now()).payload
+    for row in await session.read("/gov/members/proposals", parse_proposals):
+        if (row.proposer_id, row.state) != (member, VotingState.OPEN):
+            continue
+        one = await _proposed(session, row)
+        ballot = f"/gov/members/proposals/{row.proposal_id}/ballots/{member}"
+        if one is not None and one.content == content and await session.find(ballot) is None:
+            return one
+    return None
+
+
 def renewal(session: Session, days: int | None) -> list[Action]:
     """Return the actions that renew the certificates of the service and all nodes.
 

@@ -16,6 +16,7 @@ from ccf_operator.api.governance_status import SharesStatus
 from ccf_operator.ccf.governance.messages import Action
 from ccf_operator.ccf.node_responses import NodeRow
 from ccf_operator.cli.errors import Failure
+from ccf_operator.cli.sessions.commit_wait import Connect
 from ccf_operator.cli.sessions.knowledge import Knowledge
 from ccf_operator.cli.sessions.service import Expected
 from ccf_operator.member.connection import Connection
@@ -33,6 +34,10 @@ class Access(Protocol):
         """Map node IDs to the names of their pods, as far as they are known."""
 
     @property
+    def one_worker_nodes(self) -> Set[str]:
+        """Return the IDs of the nodes that the operator is known to have recorded with one worker thread."""
+
+    @property
     def is_open(self) -> bool:
         """Return whether the service is open and no recovery is in progress."""
 
@@ -43,6 +48,10 @@ class Access(Protocol):
     @property
     def node_advice(self) -> str:
         """Return a sentence that tells the member what to do if the command reached the wrong node."""
+
+    @property
+    def nodes_advice(self) -> str:
+        """Return how the member finds out whether every node is healthy. It can end with a command."""
 
     def command(self, verb: str, *arguments: str) -> str:
         """Return a member command for the same service, with the options for the member's own checks."""
@@ -85,6 +94,9 @@ class Access(Protocol):
 
     def connected(self, service_key: str) -> AbstractAsyncContextManager[Connection]:
         """Return a connection to the session's node. Raises the errors of `member.reading`."""
+
+    def connections(self, expected: Expected) -> Sequence[Connect]:
+        """Return ways to reach the service that still work after the session's node or connection has failed."""
 
     async def report_share(self, out: Console, service_key: str, reply: Mapping[str, Any], member: str) -> None:
         """Tell the operator and the other members about a submitted share, if that is possible."""

@@ -15,13 +15,13 @@ from ccf_operator.ccf.governance.gov_api import (
     AnswerRejected,
     GovernanceClient,
     GovernanceError,
-    NotCommitted,
     Refusal,
 )
 from ccf_operator.ccf.governance.messages import Message
 from ccf_operator.ccf.pinned_tls import NotEndorsed, UnexpectedNodeId
 from ccf_operator.ccf.response_parsing import Unreadable
 from ccf_operator.cli.errors import Exit, Failure
+from ccf_operator.cli.sessions import commit_wait
 from ccf_operator.cli.sessions.access import Access
 from ccf_operator.cli.sessions.knowledge import NOTHING, Knowledge, can_be_accepted
 from ccf_operator.cli.sessions.overload import still_overloaded
@@ -31,10 +31,9 @@ from ccf_operator.member.findings import POLICY_CHECKS, CheckName
 from ccf_operator.member.records import ServiceView
 from ccf_operator.model.identity import BadCertificate
 
-COMMIT_TIMEOUT = 30.0
 _SAFE_REPEATS = (
-    "You can repeat 'vote', 'trust', 'open' and 'submit-share'. Another command can create a second proposal, so "
-    "repeat it only if its actions are safe to apply twice."
+    "You can repeat 'vote', 'trust', 'open', 'submit-share' and 'member'. Another command can create a second "
+    "proposal, so repeat it only if its actions are safe to apply twice."
 )
 _CONSEQUENCES: Mapping[CheckName | None, str] = {
     CheckName.NO_ROLLBACK: " If this service opens, the transactions that its ledger lacks are lost permanently.",
@@ -148,9 +147,24 @@ class Session:
     async def post(self, message: Message) -> Answer:
         """Send a signed message and wait until its transaction is committed. Raises Failure if either fails."""
         answer = await self.send(message)
-        if answer.transaction_id is not None:
-            await self._committed(answer.transaction_id)
-        return answer
+        if (tx_id := answer.transaction_id) is None or (is_committed := await self._is_committed(tx_id)):
+            return answer
+        raise _undecided(tx_id, self.access) if is_committed is None else _rolled_back(tx_id, self.access)
+
+    async def require_committed_state(self) -> None:
+        """Wait until everything that the node has reported so far is committed. Raises Failure if it is not.
+
+        A node answers from its latest state. While commits stall, that can show a change that is then rolled back.
+        """
+        with self.explaining_errors():
+            tx_id = (await self.client.read("/node/network")).transaction_id
+        if tx_id is not None and not await self._is_committed(tx_id):
+            raise Failure(
+                Exit.NOT_NOW,
+                f"The plugin cannot tell whether the change is still needed. Node {self.node} answered from "
+                f"transaction {tx_id}, which has not committed.",
+                _how_to_repeat(self.access),
+            )
 
     async def send(self, message: Message) -> Answer:
         """Send a signed message without waiting for the commit. Raises Failure if the request fails."""
@@ -169,20 +183,36 @@ class Session:
         except (NotEndorsed, UnexpectedNodeId, BadCertificate, Untrusted) as error:
             raise _not_endorsed(self.node, error) from error
 
-    async def _committed(self, transaction_id: str) -> None:
-        try:
-            with self.explaining_errors():
-                await self.client.wait_for_commit(transaction_id, timeout=COMMIT_TIMEOUT)
-        except NotCommitted as error:
-            raise Failure(
-                Exit.REFUSED,
-                f"CCF accepted the message but did not commit it: {error}",
-                f"{_SAFE_REPEATS} First, check the network:\n  {self.access.status_command}",
-            ) from error
+    async def _is_committed(self, tx_id: str) -> bool | None:
+        return await commit_wait.is_committed(tx_id, self.client, lambda: self.access.connections(self.expected))
 
     def now(self) -> int:
         """Return the current time for the `created_at` field of a message."""
         return int(time.time())
+
+
+def _rolled_back(tx_id: str, access: Access) -> Failure:
+    return Failure(
+        Exit.REFUSED,
+        f"Your message was rolled back, and has no effect. The primary changed before transaction {tx_id} committed.",
+        _how_to_repeat(access),
+    )
+
+
+def _how_to_repeat(access: Access) -> str:
+    return (
+        "Run the same command again. If it rekeys the ledger, as the removal of a member with a share does, first wait "
+        f"until every node is back, and choose a quiet moment. {access.nodes_advice}"
+    )
+
+
+def _undecided(tx_id: str, access: Access) -> Failure:
+    return Failure(
+        Exit.UNREACHABLE,
+        f"CCF accepted the message, but no node reported within {commit_wait.COMMIT_TIMEOUT:g} s whether transaction "
+        f"{tx_id} has committed. It can still commit, or be rolled back.",
+        f"Do not rely on the change yet. {_SAFE_REPEATS} First, check the network:\n  {access.status_command}",
+    )
 
 
 def _not_endorsed(node: str, error: Exception) -> Failure:

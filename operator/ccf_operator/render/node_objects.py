@@ -42,10 +42,14 @@ def config_map(order: NodeOrder) -> dict[str, Any]:
     which must still pass verification.
     """
     own_data = {"name": order.record.name, "volume": order.record.volume, "generation": order.record.generation}
+    # Members rely on this key, so only the operator may set it.
+    node_data = {key: value for key, value in (order.spec.node_data or {}).items() if key != layout.ONE_WORKER_KEY}
+    if order.record.has_one_worker:
+        node_data[layout.ONE_WORKER_KEY] = True
     files = {
         layout.CONFIG_FILE: config_json(order),
         layout.STAGE_FILE: dump_plan(stage_plan(order)),
-        layout.NODE_DATA_FILE: to_json((order.spec.node_data or {}) | own_data),
+        layout.NODE_DATA_FILE: to_json(node_data | own_data),
         **_files(order),
     }
     return node_config_map(order, files)

@@ -7,6 +7,7 @@ import pytest
 from ccf_operator.api.node_status import Command
 from ccf_operator.kube.parsing.pods import pod_view
 from ccf_operator.render.ccf_config import config_json
+from ccf_operator.render.node_objects import config_map
 from ccf_operator.render.pod import pod
 from support.specs.orders import order_of
 
@@ -22,3 +23,9 @@ def test_sole_node_gets_one_worker_unless_the_spec_sets_their_number(command, fi
     manifest = pod(order)
     manifest["metadata"] |= {"uid": "uid", "creationTimestamp": "2027-01-01T00:00:00Z"}
     assert pod_view(manifest).has_one_worker is (expected == 0)
+
+
+@pytest.mark.parametrize(("nodes", "claimed", "expected"), [(1, False, True), (3, True, None)])
+def test_only_the_operator_tells_members_that_a_node_has_one_worker(nodes, claimed, expected):
+    order = order_of(Command.JOIN, nodes=nodes, nodeData={"hasOneWorker": claimed})
+    assert json.loads(config_map(order)["data"]["node_data.json"]).get("hasOneWorker") is expected

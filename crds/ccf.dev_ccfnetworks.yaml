@@ -1833,8 +1833,8 @@ spec:
                   delay: 1000ms
                 properties:
                   txCount:
-                    description: Maximum number of transactions between two signatures. A `Synchronous` node of CCF 7.0.19
-                      or later signs at least every 100, unless you set `consensus.maxUncommittedTxCount`.
+                    description: Maximum number of transactions between two signatures. A node also signs at least four times
+                      within `consensus.maxUncommittedTxCount`, if you or the operator set that limit.
                     type: integer
                     minimum: 1
                     maximum: 1000000
@@ -2572,8 +2572,8 @@ spec:
                     - rule: self.matches(r'^[1-9][0-9]*(B|KB|MB|GB)$')
                       message: Use an integer with the unit B, KB, MB or GB, such as 5MB.
               workerThreads:
-                description: Number of threads that process requests in addition to the main thread. This setting is experimental
-                  in CCF.
+                description: CCF's `worker_threads`. From CCF 7.0.17, a node runs one more worker than this. The default is
+                  1, or 0 for a new node while `nodes` is 1. Earlier releases default to 0.
                 type: integer
                 minimum: 0
                 maximum: 64
@@ -4225,6 +4225,8 @@ spec:
                       type: boolean
                     ownVM:
                       type: boolean
+                    hasOneWorker:
+                      type: boolean
                     durability:
                       type: object
                       properties:
@@ -4515,6 +4517,7 @@ spec:
                       - NotNeeded
                       - Retired
                       - Gone
+                      - RekeyStalled
                       - Fenced
                       - Excluded
                       - Ended

@@ -39,6 +39,7 @@ UPGRADE_PAGES = {
     "db79448a": "operate/upgrade-the-operator.md",
     "4b484d2e": "operate/upgrade-the-operator.md",
     "5e7f8d92": "operate/upgrade-the-operator.md",
+    "75ddacb7": "operate/upgrade-the-operator.md",
 }
 """The older releases, and the page on which each documents the upgrade of the operator."""
 

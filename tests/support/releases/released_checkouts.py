@@ -7,7 +7,7 @@ import pytest
 
 from support.docs.pages import ROOT
 
-LATEST_RELEASE = "75ddacb7"
+LATEST_RELEASE = "4fec9a0e"
 
 
 def unpack(release: str, directory: Path, *paths: str) -> Path:

@@ -40,14 +40,14 @@ def test_rekeys_need_no_recovery_and_no_administrator(setting):
     bank.check_nothing_is_missing()
 
 
-def sign_without_a_reservation(terminal, agent, command):
-    """Run a command of docs/runbooks/agent-refused.md with the state, the policy and the keys of a stopped agent."""
+def decide_with_the_plugin(terminal, agent, command, accepted):
+    """Run a command of docs/runbooks/agent-refused.md with the state, the policy and the keys of an agent."""
     files = agent.directory
     return terminal.run(
         f"CCF_MEMBER_CERT={files}/cert.pem CCF_MEMBER_KEY={agent.key_file} "
         f"CCF_MEMBER_ENC_KEY={agent.encryption_key_file} "
         f"kubectl ccf {command} --url {agent.url} --witness {agent.state_dir}/state.json --policy {files}/policy.json "
-        "--accept-failed-check OneSuccessor --yes"
+        f"--accept-failed-check {accepted} --yes"
     )
 
 
@@ -63,6 +63,15 @@ def test_network_that_loses_its_majority_during_a_stall_reopens_by_the_runbook(s
             assert not all(rekey(bank) for _ in range(3 * REKEYS)), "CCF no longer has the race."
         bank.kill(*backups)
 
+        # The primary's ledger wins. It has shares that never committed, so the agents refuse to submit theirs.
+        status = bank.wait_for("the members accept", lambda it: it["reason"] == "RecoveryShares", within=180)
+        certificate, refusing = tmp_path / "service_cert.pem", agents[:2]
+        certificate.write_text(status["attempt"]["winner"]["serviceCertificate"])
+        for agent in refusing:
+            agent.wait_for_refusal("Governance")
+            assert agent.run("reserve-share", str(certificate)).returncode == 0
+            print(decide_with_the_plugin(terminal, agent, "submit-share", "Governance"))
+
         bank.wait_for("the operator asks for a pin", lambda it: it["reason"] == "LedgerUndecryptable", within=400)
         [plan] = [terminal.run(block.text) for block in page.section("1. Read the plan")]
         print(plan)
@@ -76,19 +85,17 @@ def test_network_that_loses_its_majority_during_a_stall_reopens_by_the_runbook(s
         assert "The service of attempt 1 was never opened" in " ".join(history.split())
         page.finish()
 
-        refusing = [agent for agent in agents if "recovery_share" in agent.signed()]
         for agent in refusing:
             agent.wait_for_refusal("OneSuccessor")
             agent.stop()
         for agent in refusing:
             if bank.status()["reason"] == "AcceptService":
-                print(sign_without_a_reservation(terminal, agent, "open"))
+                decide_with_the_plugin(terminal, agent, "open", "OneSuccessor")
         for agent in refusing:
             if bank.status()["phase"] == "AwaitingMembers":
-                print(sign_without_a_reservation(terminal, agent, "submit-share"))
+                decide_with_the_plugin(terminal, agent, "submit-share", "OneSuccessor")
         bank.wait_for_recovered(within=180)
 
-        certificate = tmp_path / "service_cert.pem"
         certificate.write_text(bank.identity()["service_cert.pem"])
         for agent in refusing:
             agent.start().wait_for_refusal("OneSuccessor")

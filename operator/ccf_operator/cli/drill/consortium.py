@@ -20,7 +20,7 @@ from ccf_operator.cli.governance import confirmation, member_actions, proposal_m
 from ccf_operator.cli.governance.signing import SigningRequest, SigningResult
 from ccf_operator.cli.sessions.session import Session
 from ccf_operator.inputs import user_keys
-from ccf_operator.member.errors import Untrusted
+from ccf_operator.member.errors import Incomplete, Untrusted
 from ccf_operator.member.receipts import receipt_of, verified
 from ccf_operator.member.records import Identity
 from ccf_operator.model.txid import TxID
@@ -59,7 +59,7 @@ class Consortium:
     async def verify(self, session: Session) -> None:
         """Check that a node has every transaction and its receipt. Raises Failure, with CHECK_FAILED if it is final."""
         with session.explaining_errors():  # CCF first loads each entry from its disk, so ask for all at once.
-            receipts = await asyncio.gather(*(receipt_of(session.client, tx_id) for tx_id in self.committed))
+            receipts = await asyncio.gather(*(_receipt_if_ready(session, tx_id) for tx_id in self.committed))
         for (tx_id, identity), receipt in zip(self.committed.items(), receipts, strict=True):
             with session.explaining_errors():
                 state = await session.client.transaction_status(str(tx_id))
@@ -100,3 +100,11 @@ def new_consortium() -> Consortium:
         gov_api.Member(certificate, user_keys.private_key_pem(key), user_keys.private_key_pem(encryption_key)),
         {"name": "drill", "certificate": {"value": certificate}, "encryptionPublicKey": {"value": public_key}},
     )
+
+
+async def _receipt_if_ready(session: Session, tx_id: TxID) -> bytes | None:
+    """Return a transaction's receipt, or None if the node does not provide it yet. The drill then asks again."""
+    try:
+        return await receipt_of(session.client, tx_id)
+    except Incomplete:
+        return None

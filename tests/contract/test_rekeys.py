@@ -84,9 +84,30 @@ async def test_plugin_supports_no_rekey_of_a_sole_node_that_may_have_several_wor
     assert await alone.sign("alice", f"withdraw {proposal}") == ["withdrawal"]
 
 
+@pytest.mark.parametrize("change", ["opening", "removal"])
+async def test_plugin_judges_a_rekey_by_the_service_that_its_proposal_leaves(change, tmp_path, capsys):
+    sandbox = (RealSandbox if EXECUTABLE else Sandbox)(tmp_path, [ALICE], election_timeout=3, build=Build.of(LATEST))
+    try:
+        first = await sandbox.start()
+        await sandbox.activate(first)
+        save("service_cert.pem", certificate := await first.service_certificate())
+        earlier = actions.transition_service_to_open(certificate)
+        if change == "removal":
+            await sandbox.serving(second := await sandbox.join("n1", first))
+            await sandbox.open(first)
+            earlier = actions.remove_node(second.node.node_id)
+        save("rekey.json", json.dumps({"actions": [earlier, actions.trigger_ledger_rekey()]}))
+        members = Members(sandbox, capsys)
+        members.use(first)
+        assert await members.attempt("alice", ROTATE) == Exit.UNSAFE, members.out
+        assert "separate proposal" in " ".join(members.err.split())
+    finally:
+        await sandbox.close()
+
+
 async def test_finish_refuses_a_rekey_that_was_prepared_for_more_nodes(alone, monkeypatch):
     with monkeypatch.context() as earlier:
-        earlier.setattr("ccf_operator.cli.governance.sole_node.may_commit_bad_entry", lambda *_: False)
+        earlier.setattr("ccf_operator.cli.governance.sole_node.may_commit_bad_entry", lambda *_, **__: False)
         assert await alone.run(f"prepare {ROTATE} --cert bob_cert.pem --out message") == Exit.DONE, alone.err
     write_signature("bob", "message")
     assert await alone.run("finish message --signature message.sig") == Exit.UNSAFE

@@ -48,12 +48,12 @@ def logs_to_read(context: ReadOnlyContext) -> WantedLogs:
 def primary_to_stop(context: ReadOnlyContext, observed: ServiceView) -> NodeRecord | None:
     """Return the primary if a rekey has stalled its commits, and the other nodes can continue without it."""
     refused = find_refused_entries(context, observed)
-    if refused is None or not _has_uncommitted_rekey(context, observed, refused):
+    if refused is None or not has_uncommitted_rekey(context, observed, refused):
         return None
-    if _was_another_primary_stopped(context, refused.primary):
+    if was_another_primary_stopped(context, refused.primary):
         return None
-    refusing = [record for record in refused.backups if _log(context, record).has_refusal]
-    return refused.primary if _can_take_over(context, observed, refusing, refused.commit) else None
+    refusing = [record for record in refused.backups if stall_log(context, record).has_refusal]
+    return refused.primary if can_take_over(context, observed, refusing, refused.commit) else None
 
 
 def find_refused_entries(context: ReadOnlyContext, observed: ServiceView) -> RefusedEntries | None:
@@ -68,8 +68,8 @@ def find_refused_entries(context: ReadOnlyContext, observed: ServiceView) -> Ref
         primary,
         commit,
         backups,
-        is_logged=any(_log(context, record).has_refusal for record in backups),
-        has_successors=_can_take_over(context, observed, backups, commit),
+        is_logged=any(stall_log(context, record).has_refusal for record in backups),
+        has_successors=can_take_over(context, observed, backups, commit),
     )
 
 
@@ -87,30 +87,30 @@ def _stalled_backups(context: ReadOnlyContext, observed: ServiceView) -> list[No
 
 
 def _may_refuse(context: ReadOnlyContext, record: NodeRecord) -> bool:
-    log = _log(context, record)
+    log = stall_log(context, record)
     return log.has_refusal or log.is_unreadable or context.spec.log_level is LogLevel.FATAL
 
 
-def _has_uncommitted_rekey(context: ReadOnlyContext, observed: ServiceView, refused: RefusedEntries) -> bool:
+def has_uncommitted_rekey(context: ReadOnlyContext, observed: ServiceView, refused: RefusedEntries) -> bool:
     """Return whether the primary has logged a new secret for entries that it has signed, but not committed."""
     last_signed = _last_signed(observed, refused.primary.name)
-    return any(refused.commit.seqno < seqno <= last_signed for seqno in _log(context, refused.primary).new_secrets)
+    return any(refused.commit.seqno < seqno <= last_signed for seqno in stall_log(context, refused.primary).new_secrets)
 
 
-def _was_another_primary_stopped(context: ReadOnlyContext, primary: NodeRecord) -> bool:
+def was_another_primary_stopped(context: ReadOnlyContext, primary: NodeRecord) -> bool:
     """Return whether this rule has stopped another node since the last commit. A second stop would not help."""
     mark = context.status.high_water_mark
     stopped = (it for it in context.status.nodes if it.stop is StopReason.REKEY_STALLED and it.name != primary.name)
     return any(record.ended is None or mark is None or record.ended.at > mark.seen_at for record in stopped)
 
 
-def _can_take_over(context: ReadOnlyContext, observed: ServiceView, backups: list[NodeRecord], commit: TxID) -> bool:
+def can_take_over(context: ReadOnlyContext, observed: ServiceView, backups: list[NodeRecord], commit: TxID) -> bool:
     """Return whether the backups that stay and hold every commit are a majority of every active configuration."""
-    able = (record for record in backups if keeps_running(context, record) and _holds(observed, record, commit))
+    able = (record for record in backups if keeps_running(context, record) and holds_commit(observed, record, commit))
     return observed.is_quorum({record.node_id for record in able})
 
 
-def _holds(observed: ServiceView, record: NodeRecord, commit: TxID) -> bool:
+def holds_commit(observed: ServiceView, record: NodeRecord, commit: TxID) -> bool:
     """Return whether a backup has every entry up to `commit`.
 
     A backup does not acknowledge the good entries that arrive together with one that it refuses. Its own last signature
@@ -128,5 +128,5 @@ def _last_signed(observed: ServiceView, node: str | None) -> int:
     return answers.state.last_signed_seqno if answers is not None and answers.state is not None else 0
 
 
-def _log(context: ReadOnlyContext, record: NodeRecord) -> StallLog:
+def stall_log(context: ReadOnlyContext, record: NodeRecord) -> StallLog:
     return context.observation.stall_logs.get(record.name, StallLog())

@@ -46,4 +46,11 @@ MUTATIONS = (
         return_false,
         _test("test_intact_ledger_is_retried_after_a_failed_read"),
     ),
+    Mutation(
+        50,
+        "a pin waives the loss although the other ledgers do not rule it out",
+        "domain.recovery.data_loss.assessment.findings_of_ledgers",
+        lambda *_: (),
+        _test("test_commit_that_only_the_failed_and_an_unread_ledger_hold_is_a_possible_loss"),
+    ),
 )

@@ -21,6 +21,7 @@ from histories.search import SEARCH
 from histories.service.events import HARMLESS, apply_events, events
 from model.ccf_model import service_of
 from model.checks.offered_steps import follow_step, offered_steps
+from model.steps.running_service import backups
 from model.steps.scenarios import assert_healthy_without_loss, is_awaiting_members, kill, opened, reconcile_until
 from model.steps.undecryptable import (
     after_failed_decryption,
@@ -118,6 +119,21 @@ def test_only_intact_ledger_needs_an_approval_despite_a_standing_one(wording):
     follow_first_step(history)
     assert_reopens(history)
     assert history.status.history[0].data_loss.verdict is LossVerdict.POSSIBLE
+
+
+def test_commit_that_only_the_failed_and_an_unread_ledger_hold_is_a_possible_loss():
+    history = opened()
+    history.settle()
+    ahead, behind = (history.status.node(node.pod) for node in backups(history))
+    history.write(to=[ahead.name])
+    append_bad_entry(history)
+    kill(history)
+    give_shares(history)
+    await_reason(history, Reason.LEDGER_UNDECRYPTABLE)
+    history.decide(Action.EXCLUDE, volume=ahead.volume)
+    history.settle()
+    history.decide(Action.PIN, volume=behind.volume)
+    assert_waits_without_winner(history, Reason.APPROVAL_REQUIRED)
 
 
 def test_failure_is_remembered_after_it_has_left_the_history():

@@ -58,7 +58,7 @@ from ccf_operator.model.txid import TxID
 
 def assess_data_loss(status: NetworkStatus, attempt: Attempt) -> LossAssessment:
     """Return the reasons why committed transactions may be missing from the best candidate's ledger."""
-    findings = [*_findings_of_ledgers(status, attempt), *find_erased_openings(status, attempt)]
+    findings = [*findings_of_ledgers(status, attempt), *find_erased_openings(status, attempt)]
     if _relies_on_archive(status, attempt):
         of_nodes = TooFewLedgers, ConfigurationUnknown, ConfigurationsNotReported
         findings = [one for one in findings if not isinstance(one, of_nodes)]
@@ -73,7 +73,7 @@ def assess_data_loss(status: NetworkStatus, attempt: Attempt) -> LossAssessment:
     return LossAssessment(tuple(findings))
 
 
-def _findings_of_ledgers(status: NetworkStatus, attempt: Attempt) -> Sequence[LossFinding]:
+def findings_of_ledgers(status: NetworkStatus, attempt: Attempt) -> Sequence[LossFinding]:
     """Return what the candidates' results show.
 
     A ledger that cannot be decrypted is usually longer than the pinned one. If the other ledgers rule out a loss

@@ -180,6 +180,7 @@ def _request_replacement(history: HangHistory, advice: str) -> bool:
 
 def _delete_pods(history: HangHistory, advice: str) -> bool:
     named = " ".join(re.findall(r" delete pod (.+)", advice)).split()
+    named = [name for name in named if f"/pods/{name}/eviction" not in advice]  # `_evict_primary` decides on those.
     pods = [pod for pod in history.cluster.pods.values() if pod.name in named and not pod.deleting]
     stopped = frozenset(pod.process.node_id for pod in pods if pod.process is not None)
     if commits(history) and not commits(history, without=stopped):
@@ -196,7 +197,11 @@ def _evict_primary(history: HangHistory, advice: str) -> bool:
     leader = history.leader()
     if leader is None or f"/pods/{leader.pod}/eviction" not in advice or not is_stalled_by_rekey(leader):
         return False
-    return not history.cluster.pods[leader.pod].deleting and history.evict(leader.pod)
+    if history.cluster.pods[leader.pod].deleting:
+        return False
+    if not history.evict(leader.pod):
+        history.delete_by_hand(leader.pod)
+    return True
 
 
 def _add_hosts(history: HangHistory, advice: str) -> bool:

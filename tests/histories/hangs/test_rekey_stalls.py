@@ -6,11 +6,12 @@ import pytest
 
 from ccf_operator.api.ccf_settings import LogLevel
 from ccf_operator.api.node_status import StopReason
+from ccf_operator.api.spec import Evictions
 from ccf_operator.ccf.node_responses import Ack
 from ccf_operator.domain.effects import DeletePod
 from model.ccf_model import Entry
 from model.checks.hang_invariants import commits
-from model.checks.offered_steps import offered_steps
+from model.checks.offered_steps import follow_step, offered_steps
 from model.hang_history import Setup, network
 from model.steps.running_service import backups
 from model.steps.stalls import STUCK, condition
@@ -214,6 +215,32 @@ def test_advised_eviction_ends_a_stall_that_the_logs_do_not_prove(hide):
     assert stops(history) == 0
     assert f"/pods/{primary}/eviction" in advised_commands(history)[0]
     assert history.evict(primary)
+    watch(history, 20)
+    assert (commits(history), history.status.recoveries) == (True, 0)
+
+
+def forbid_evictions(history):
+    rollout = history.spec.rollout.model_copy(update={"evictions": Evictions.AFTER_REPLACEMENT})
+    history.spec = history.spec.model_copy(update={"rollout": rollout})
+
+
+def begin_rollout(history):
+    history.spec = history.spec.model_copy(update={"worker_threads": 0})
+    history.generation += 1
+
+
+def lose_one_backup(history):
+    history.kill(backups(history)[0].pod)
+
+
+@pytest.mark.parametrize(("nodes", "use_up_budget"), [(3, forbid_evictions), (3, begin_rollout), (5, lose_one_backup)])
+def test_advice_ends_the_stall_if_the_disruption_budget_refuses_the_eviction(nodes, use_up_budget):
+    history = stalled(nodes=nodes)
+    rotate_log(history)
+    use_up_budget(history)
+    watch(history, 90)
+    assert not history.evict(history.leader().pod)
+    follow_step(history, offered_steps(history.status.next_step)[-1])
     watch(history, 20)
     assert (commits(history), history.status.recoveries) == (True, 0)
 

@@ -69,7 +69,7 @@ def add_stall(facts: Facts, message: Message) -> Message:
 def _commit_steps(facts: Facts, refused: RefusedEntries | None) -> list[Step]:
     context, steps = facts.context, []
     if refused is not None:
-        steps.append(end_refusal(context, refused))
+        steps += end_refusal(context, refused)
     if refused is not None and refused.is_logged:
         return steps if refused.has_successors else [*steps, *_recovery_steps(context)]
     if facts.has_copying_voter:

@@ -28,7 +28,8 @@ class Membership:
     follow `primary`, which is included. `behind` nodes lack some committed transactions. `incomplete` nodes lack part
     of the ledger on their volumes. `disrupted` nodes are about to be terminated by Kubernetes. `copying` nodes copy a
     long ledger from the beginning, or will once they are trusted. `foreign` nodes were not created by this network.
-    They count toward the quorum, but not toward the wanted number of nodes.
+    They count toward the quorum, but not toward the wanted number of nodes. `overdue` joiners have waited long
+    enough for another joiner.
     """
 
     trusted: Set[str]
@@ -40,6 +41,7 @@ class Membership:
     disrupted: Set[str] = frozenset()
     copying: Set[str] = frozenset()
     foreign: Set[str] = frozenset()
+    overdue: Set[str] = frozenset()
 
 
 @dataclass(frozen=True)
@@ -120,8 +122,11 @@ def next_change(now: Membership, joiners: Sequence[str], spare: Sequence[str], w
     wanted += len(now.foreign)
     gone = now.trusted & now.ended
     staying = now.trusted - gone
-    joiners = joiners_in_turn(joiners, now.trusted, now.copying)
-    trust = tuple(joiners[: _safe_number_to_trust(now, len(staying), min(len(joiners), wanted - len(staying)), wanted)])
+    joiners = joiners_in_turn(joiners, now.trusted, now.copying)[: max(0, wanted - len(staying))]
+    if len(now.trusted) == 1:
+        trust = joiners_of_single_node(now, joiners, wanted)
+    else:
+        trust = tuple(joiners[: _safe_number_to_trust(now, len(staying), len(joiners))])
     if gone or trust:
         return NodeChange(tuple(sorted(gone)), trust)
     if len(staying) > wanted:
@@ -142,15 +147,20 @@ def joiners_in_turn(joiners: Sequence[str], trusted: Set[str], copying: Set[str]
     return [node for node in joiners if node not in later]
 
 
-def _safe_number_to_trust(now: Membership, staying: int, most: int, wanted: int) -> int:
-    """Return how many joiners can be trusted together while the existing nodes still form a quorum without them.
+def joiners_of_single_node(now: Membership, joiners: Sequence[str], wanted: int) -> tuple[str, ...]:
+    """Return the joiners that a service with one node trusts next. It commits nothing until one of them has caught up.
 
-    A single-node service cannot meet that condition. If it grows to three or more nodes, two joiners are trusted
-    together so that one of them may fail.
+    If it grows to three or more nodes, two joiners are trusted together so that one of them may fail. Meanwhile, one
+    disk holds every commit. A joiner with little to copy therefore waits only briefly for the other.
     """
-    if len(now.trusted) == 1:
-        fewest = min(wanted - 1, 2)
-        return fewest if most >= fewest else 0
+    together = min(wanted - 1, 2)
+    if len(joiners) >= together:
+        return tuple(joiners[:together])
+    return tuple(node for node in joiners if node in now.overdue and node not in now.copying)
+
+
+def _safe_number_to_trust(now: Membership, staying: int, most: int) -> int:
+    """Return how many joiners can be trusted together while the existing nodes still form a quorum without them."""
     sure = len((now.following & now.trusted) - now.ended)
     return next((count for count in range(most, 0, -1) if majority(staying + count) <= sure), 0)
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Set
 from dataclasses import dataclass, field
+from datetime import timedelta
 from itertools import groupby
 
 from ccf_operator.api.node_status import NodeRecord
@@ -31,6 +32,9 @@ from ccf_operator.domain.quorum.node_verdict import is_behind, is_working
 from ccf_operator.domain.quorum.service import ServiceView, terminated_nodes, unrecorded_nodes
 from ccf_operator.domain.quorum.traffic import has_clients
 from ccf_operator.domain.volumes.ledgers import damaged_volumes
+
+THIRD_NODE_WAIT = timedelta(minutes=1)
+"""How long a running joiner of a service with one node waits for another joiner (rule 27)."""
 
 
 @dataclass(frozen=True)
@@ -231,6 +235,16 @@ def current_membership(context: ReadOnlyContext, observed: ServiceView) -> Membe
         ),
         copying=copying_joiners(context, leader, trusted),
         foreign=frozenset(unrecorded_nodes(context, observed).foreign),
+        overdue=_overdue_joiners(context),
+    )
+
+
+def _overdue_joiners(context: ReadOnlyContext) -> frozenset[str]:
+    return frozenset(
+        record.node_id
+        for record in service_joiners(context.status)
+        if record.node_id is not None and record.joined_at is None
+        if record.started_at is not None and context.now - record.started_at > THIRD_NODE_WAIT
     )
 
 

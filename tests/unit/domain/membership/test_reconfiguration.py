@@ -85,6 +85,23 @@ def test_joiners_that_copy_a_long_ledger_are_trusted_one_at_a_time(
     assert ("".join(found.remove), "".join(found.trust)) == expected
 
 
+@pytest.mark.parametrize(
+    ("joiners", "overdue", "copying", "expected"),
+    [
+        pytest.param("d", "", "", "", id="the third may come"),
+        pytest.param("d", "d", "", "d", id="the third is late"),
+        pytest.param("d", "d", "d", "", id="it must copy a long ledger"),
+        pytest.param("", "d", "", "", id="it does not respond"),
+        pytest.param("de", "d", "", "de", id="the third has come"),
+    ],
+)
+def test_single_node_trusts_one_joiner_only_if_it_is_overdue_and_has_little_to_copy(
+    joiners: str, overdue: str, copying: str, expected: str
+) -> None:
+    now = Membership({"a"}, set(), {"a"}, "a", copying=set(copying), overdue=set(overdue))
+    assert next_change(now, list(joiners), (), 3).trust == tuple(expected)
+
+
 def test_surplus_nodes_leave_one_at_a_time_and_never_the_primary() -> None:
     assert change("abcde", surplus="edcba") == ("e", "")
     assert change("abc", surplus="abc", wanted=1) == ("b", "")

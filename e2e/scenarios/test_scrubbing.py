@@ -27,7 +27,7 @@ def test_corrupted_ledger_is_detected_and_its_node_is_replaced(network: NewNetwo
     bank.wait_for("all ledgers are verified", lambda _: bank.condition("LedgersIntact")["status"] == "True")
     bank.setting.faults.flip(bank.kubectl, volume, "gen-0/ledger/ledger_1-*.committed", 1000)
     bank.wait_for("the corruption is reported", lambda _: bank.condition("LedgersIntact")["status"] == "False")
-    command = re.search(r"kubectl -n \S+ delete pod \S+", bank.condition("LedgersIntact")["message"])
+    command = re.search(r"kubectl -n .* delete pod \S+", bank.condition("LedgersIntact")["message"])
     assert command is not None
     assert command.group().endswith(node)
     bank.kubectl.shell(command.group())

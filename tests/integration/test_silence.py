@@ -8,7 +8,7 @@ from integration.world.network_watch import NetworkWatch
 from integration.world.world import World
 from support.required_actions import required
 
-DESTRUCTIVE_COMMANDS = ("kubectl taint", "delete ccf", '"Start"')
+DESTRUCTIVE_COMMANDS = ("kubectl taint", "delete pod", "delete ccf", '"Start"')
 
 
 def _obstacles(watch: NetworkWatch, reason: str) -> list[dict[str, str]]:
@@ -62,5 +62,5 @@ async def test_wrong_cluster_domain_is_reported(world: World) -> None:
     assert ".svc.wrong.invalid:8444" in status["message"]
     assert required(status) == "FixNetwork"
     assert not [command for command in DESTRUCTIVE_COMMANDS if command in status["nextStep"]]
-    deleted = " ".join(re.findall(r" delete pod (.+)", status["nextStep"])).split()
-    assert set(deleted) <= {one["name"] for one in world.watch.nodes(command="Join")}
+    replaced = re.findall(r"kubectl ccf replace \S+ (\S+)", status["nextStep"])
+    assert set(replaced) <= {one["name"] for one in world.watch.nodes(command="Join")}

@@ -111,9 +111,16 @@ class NetworkCommands:
         """Return a plugin command for the network. `command` may include a group, as in `rollout abort`."""
         return plugin_command(*command.split(), self.network, *arguments, "-n", self.namespace)
 
+    def is_advised(self, *words: str) -> str:
+        """Return a command that succeeds only while the status advises a command with these words."""
+        advice = self.kubectl("get", "ccf", self.network, "-o", "jsonpath={.status.nextStep} {.status.conditions}")
+        # With -q, grep could close the pipe early, and a shell with pipefail would count that as a failure.
+        return f"{advice} | {shell_words('grep', '-wF', ' '.join(words))} >/dev/null"
+
     def delete_pods(self, pods: Iterable[str]) -> str:
-        """Return the command that deletes these pods."""
-        return self.kubectl("delete", "pod", *pods)
+        """Return the command that deletes these pods. It deletes nothing if the status no longer advises that."""
+        deletion = ("delete", "pod", *pods)
+        return f"{self.is_advised(*deletion)} && {self.kubectl(*deletion)}"
 
     def evict(self, pod: str) -> str:
         """Return the command that deletes a pod only if its PodDisruptionBudget allows that."""

@@ -1,5 +1,7 @@
 """Steps for the histories in which a recovery waits for its joiners."""
 
+import re
+
 import pytest
 
 from model.governed import GovernedHistory
@@ -9,8 +11,8 @@ from model.steps.scenarios import is_awaiting_members, kill, reconcile_until
 BOTH = pytest.mark.parametrize("kind", [History, GovernedHistory], ids=["members only", "operator member"])
 
 
-def with_candidates(kind=History, nodes=3):
-    history = kind(nodes, storage={"durability": "Synchronous"})
+def with_candidates(kind=History, nodes=3, **spec):
+    history = kind(nodes, storage={"durability": "Synchronous"}, **spec)
     history.settle()
     history.open()
     history.settle()
@@ -32,6 +34,12 @@ def wait(history, seconds):
 def set_nodes(history, nodes):
     history.spec = history.spec.model_copy(update={"nodes": nodes})
     history.generation += 1
+
+
+def replace_as_advised(history, advice=None):
+    """Run the `kubectl ccf replace` commands of the status, or those of earlier `advice`."""
+    named = re.findall(r"kubectl ccf replace \S+ (\S+)", advice or history.status.next_step)
+    history.roll_out(replace=[*history.spec.rollout.replace, *named])
 
 
 def joined(history):

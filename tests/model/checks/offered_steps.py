@@ -31,6 +31,11 @@ _CHANGES_NO_LEDGER = re.compile(
 """The members open a service in every trial. The other commands have their own histories, or no effect in the model."""
 
 
+def _without_check(command: str) -> str:
+    """Remove the check that the status still advises a deletion. It passes, because the trial begins immediately."""
+    return re.sub(r"^kubectl -n \S+ get ccf .*? >/dev/null && ", "", command)
+
+
 @dataclass
 class OfferedStep:
     commands: list[str]
@@ -39,7 +44,7 @@ class OfferedStep:
     @property
     def kind(self) -> list[str]:
         """The words of the command that say what it does."""
-        words = re.sub(r"-n \S+ ", "", self.commands[0]).split()
+        words = re.sub(r"-n \S+ ", "", _without_check(self.commands[0])).split()
         return words[1:4] if words[1] == "ccf" else words[1:3]
 
 
@@ -49,7 +54,7 @@ def offered_steps(next_step: str) -> list[OfferedStep]:
     is_warned = follows_command = False
     for line in next_step.splitlines():
         is_warned |= line.startswith("Warning: ")
-        changes = bool(_COMMAND.match(line)) and not _READS.match(line)
+        changes = bool(_COMMAND.match(line)) and not _READS.match(_without_check(line))
         if changes and (follows_command or "CCFRecoveryDecision" in line):
             steps[-1].commands.append(line)
         elif changes:
@@ -105,7 +110,7 @@ def _run_all(history: History, commands: list[str]) -> None:
 
 
 def _run(history: History, command: str) -> None:
-    words = shlex.split(re.sub(r"-n \S+", "", command))
+    words = shlex.split(re.sub(r"-n \S+", "", _without_check(command)))
     match words:
         case ["echo", manifest, "|", "kubectl", "create", "--raw", *_]:
             history.evict(json.loads(manifest)["metadata"]["name"])

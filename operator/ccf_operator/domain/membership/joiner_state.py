@@ -108,6 +108,8 @@ class JoinerState(Enum):
     """A rollout holds the joiner back because its pod is Pending or it fails requests, and the spec has changed."""
     UNREGISTERED_AND_OUTDATED = auto()
     """The joiner runs, but its request has not arrived for a minute, and the spec has changed."""
+    UNREGISTERED_AND_LISTED = auto()
+    """The joiner runs, but its request has not arrived for a minute, and it is listed in `spec.rollout.replace`."""
     OUTDATED = auto()
     """The joiner has not started, and it no longer matches the spec."""
     RUNNING = auto()
@@ -185,6 +187,7 @@ CONSEQUENCES: Mapping[JoinerState, Consequence] = {
     JoinerState.WRONG_SUFFIX: Consequence(StopReason.NOT_NEEDED),
     JoinerState.HELD_AND_OUTDATED: Consequence(StopReason.NOT_NEEDED),
     JoinerState.UNREGISTERED_AND_OUTDATED: Consequence(StopReason.NOT_NEEDED),
+    JoinerState.UNREGISTERED_AND_LISTED: Consequence(StopReason.NOT_NEEDED),
     JoinerState.OUTDATED: Consequence(StopReason.REPLACED, stop_without_primary=StopReason.REPLACED),
     JoinerState.RUNNING: _NO_ACTION,
     JoinerState.HOST_GIVEN_UP: Consequence(StopReason.REPLACED),
@@ -234,8 +237,8 @@ def judge_joiner(
             return JoinerState.WRONG_SUFFIX, ""
         if _is_held_and_outdated(context, record):
             return JoinerState.HELD_AND_OUTDATED, ""
-        if has_never_arrived(context, observed, record) and _has_spec_changed(context, record):
-            return JoinerState.UNREGISTERED_AND_OUTDATED, "Its join request has not arrived, and the spec has changed."
+        if (unregistered := _judge_unregistered(context, record, observed)) is not None:
+            return unregistered
     elif not _is_seen_waiting(context, record):
         return JoinerState.RUNNING, ""
     elif _has_target_ended(context.status, record):
@@ -275,6 +278,19 @@ def _judge_abandoned(
         return JoinerState.TARGET_GONE, "The node that it joins through has failed."
     if record.name in context.spec.rollout.replace and context.answers(record) is None:
         return JoinerState.UNRESPONSIVE, ""
+    return None
+
+
+def _judge_unregistered(
+    context: ReadOnlyContext, record: NodeRecord, observed: ServiceView
+) -> tuple[JoinerState, str] | None:
+    """Return the state of a joiner that provably is no part of the service and has a reason to go, or else None."""
+    if not has_never_arrived(context, observed, record):
+        return None
+    if _has_spec_changed(context, record):
+        return JoinerState.UNREGISTERED_AND_OUTDATED, "Its join request has not arrived, and the spec has changed."
+    if record.name in context.spec.rollout.replace:
+        return JoinerState.UNREGISTERED_AND_LISTED, "Its join request has not arrived, and you asked to replace it."
     return None
 
 

@@ -52,6 +52,9 @@ _FORK = "two services can commit, and you can never merge their ledgers"
 LOSES_NOTHING = Harmless("This command loses no data.")
 GOVERNANCE = Harmless("")
 """A member's proposal or vote removes nothing from the ledger, and the plugin shows its effect before it signs."""
+REPLACE_STUCK_JOINERS = Harmless(
+    "This loses no data. If a node has joined in the meantime, the operator replaces it in a rollout."
+)
 DELETE_LEDGER = Harmful(
     "You lose no data while you keep the PVC.",
     "Deleting a PVC destroys its ledger, including any transactions that no other copy holds.",
@@ -155,13 +158,6 @@ def of_stopping(stakes: Stakes, nodes: Collection[str]) -> Consequence:
         "which can lose the transactions on a disk that it cannot read."
     )
     return Harmful(_LEAVE_NODES, join_sentences(risk, *_who_accepts_loss(stakes)))
-
-
-def of_stopping_stuck_joiners(status: NetworkStatus, nodes: Collection[str]) -> Consequence:
-    """Return what can be lost by deleting the pods of joiners that cannot reach the service, so no quorum has them."""
-    if destroyed := _describe_destroyed_ledgers(status, nodes):
-        return Harmful(_COPY_LEDGERS, destroyed)
-    return Harmless("This command loses no data, because these nodes are not part of the service.")
 
 
 def of_deleting_network(status: NetworkStatus) -> Consequence:

@@ -130,14 +130,19 @@ def delete_attachments(context: ReadOnlyContext, attachments: Mapping[str, str])
 
 
 def delete_pods(context: ReadOnlyContext, pods: Iterable[str]) -> Offer:
-    """Delete the pods of nodes."""
+    """Delete the pods of nodes, unless the status has stopped advising that."""
     pods = list(pods)
     return Offer(commands_for(context).delete_pods(pods), consequences.of_stopping(stakes_of(context), pods))
 
 
-def delete_stuck_joiners(context: ReadOnlyContext, pods: Sequence[str]) -> Offer:
-    """Delete the pods of joiners that cannot reach the service."""
-    return Offer(commands_for(context).delete_pods(pods), consequences.of_stopping_stuck_joiners(context.status, pods))
+def replace_stuck_joiners(context: ReadOnlyContext, nodes: Iterable[str]) -> Offer:
+    """Ask the operator to replace joiners that cannot reach the service.
+
+    A joiner retries every second, and an unopened service trusts it without a vote. It can therefore be part of the
+    quorum before any status or label shows that. The operator asks the joiner and the primary just before it acts.
+    """
+    commands = (commands_for(context).plugin("replace", node) for node in nodes)
+    return Offer("\n".join(commands), consequences.REPLACE_STUCK_JOINERS)
 
 
 def forget_pod(context: ReadOnlyContext, pod: str) -> Offer:
@@ -180,8 +185,9 @@ def delete_unbound_claims(context: ReadOnlyContext, claims: Iterable[str]) -> Of
 
 
 def delete_network(context: ReadOnlyContext) -> Offer:
-    """Delete the CCFNetwork."""
-    command = _without_protection(context, commands_for(context).kubectl("delete", "ccf", context.name))
+    """Delete the CCFNetwork, unless the status has stopped advising that."""
+    commands, deletion = commands_for(context), ("delete", "ccf", context.name)
+    command = f"{commands.is_advised(*deletion)} && {_without_protection(context, commands.kubectl(*deletion))}"
     return Offer(command, consequences.of_deleting_network(context.status))
 
 
@@ -290,7 +296,7 @@ def allow_unenforced_policy(context: ReadOnlyContext) -> Offer:
 
 
 def open_alone(context: ReadOnlyContext) -> Offer:
-    """Let a recovered service open without a second node."""
+    """Let a new or recovered service open without a second node."""
     return Offer(commands_for(context).patch('{"spec":{"nodes":1}}'), consequences.OPEN_ALONE)
 
 

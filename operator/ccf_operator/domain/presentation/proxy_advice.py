@@ -47,22 +47,22 @@ def _steps(
 ) -> list[Step]:
     planned = spec_of_node(context.spec, context.observation.inputs, newest, context.status.current_revision)
     source = proxy_source(planned, missing)
-    delete = offers.delete_stuck_joiners(context, [record.name for record in joiners])
+    replace = offers.replace_stuck_joiners(context, [record.name for record in joiners])
     repair = Step(describe_repair(missing, source, is_confidential=context.spec.is_confidential))
     if source is ProxySource.OLD_POD:
-        renew = Step("The variables of these pods are outdated. Delete the pods, so that new ones start:", delete)
+        renew = Step("The variables of these pods are outdated. Replace the joiners:", replace)
         if planned is None:
             return [renew]
         # A webhook that overwrites the variables with the values of the spec leaves the same pod.
         return [renew, Step(f"If the new pods cannot join either, admission removes the exemption. {repair.text}")]
 
-    then_delete = Step("Then delete the pods of the joiners, because the variables of a pod cannot change:", delete)
+    then_replace = Step("Then replace the joiners, because the variables of a pod cannot change:", replace)
     if source is ProxySource.ADMISSION or context.status.service.opened_at is None:
-        return [repair, then_delete]
+        return [repair, then_replace]
 
     # Until a node has joined with the new policy, recoveries and replacements use the previous one.
     if context.status.attempt is not None:
-        later = "This recovery keeps the previous policy, and continues without the joiners after candidateDeadline."
+        later = "This recovery keeps the previous policy, so no node can join before the service is open."
         return [repair, Step(later)]
     if (joined := len(context.status.joined_nodes())) < context.spec.nodes:
         shrink = (
@@ -70,4 +70,4 @@ def _steps(
             "nodes with the previous policy."
         )
         return [repair, Step(shrink)]
-    return [repair, then_delete]
+    return [repair, then_replace]

@@ -100,10 +100,8 @@ def _check_joiners(context: ReadOnlyContext, stuck: Sequence[NodeRecord]) -> Seq
         return proxy.steps
     steps = check_node_names(context.observation, stuck)
     if pods := [record.name for record in unregistered_joiners(stuck, context.now)]:
-        text = (
-            "A joiner retries automatically. If the cause is in its pod, delete the pod, so that a new joiner starts:"
-        )
-        steps.append(Step(text, offers.delete_stuck_joiners(context, pods)))
+        text = "A joiner retries automatically. If the cause is in its pod, replace the joiner:"
+        steps.append(Step(text, offers.replace_stuck_joiners(context, pods)))
     return steps
 
 

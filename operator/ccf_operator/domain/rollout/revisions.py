@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from enum import Enum, auto
 
-from ccf_operator.api.node_status import AbsenceCause, NodeRecord, UnhealthyReason
+from ccf_operator.api.node_status import AbsenceCause, NodeRecord, StopReason, UnhealthyReason
 from ccf_operator.api.rollout_status import CurrentRevision, Revision, RolloutPhase
 from ccf_operator.api.spec import Rollout
 from ccf_operator.api.status import NetworkStatus
@@ -154,7 +154,9 @@ def volumes_to_set_aside(status: NetworkStatus, rollout_spec: Rollout) -> Iterat
         volume = status.volume(record.volume)
         if volume is None or volume.next_generation != record.generation + 1 or record.stop is None:
             continue
-        if record.name in rollout_spec.replace:
+        # A joiner that never arrived has not written to its volume, so the volume is not the cause.
+        never_arrived = record.joined_at is None and record.stop is StopReason.NOT_NEEDED
+        if record.name in rollout_spec.replace and not never_arrived:
             yield volume, f"Node {record.name}, which used this volume, was listed in spec.rollout.replace."
         elif record.unhealthy is not None and record.unhealthy.reason is UnhealthyReason.LEDGER_DAMAGED:
             yield volume, f"The ledger of node {record.name} on this volume is corrupted."

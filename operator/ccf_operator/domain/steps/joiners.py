@@ -112,7 +112,7 @@ def stop_failed_joiners(draft: Draft, joiners: Iterable[NodeRecord], observed: S
                         join_sentences(f"The operator recreates node {record.name}, which had not started.", why),
                     )
                 )
-            elif state is JoinerState.UNREGISTERED_AND_OUTDATED:
+            elif state in (JoinerState.UNREGISTERED_AND_OUTDATED, JoinerState.UNREGISTERED_AND_LISTED):
                 draft.add(Event(EventReason.NODE_REPLACED, f"The operator replaces node {record.name}. {why}"))
             if (volume := draft.status.volume(record.volume)) is not None:
                 _blame_volume(draft, volume, record, state, why)

@@ -51,14 +51,15 @@ def update_summary(draft: Draft, service: ServiceView, outcome: NodesOutcome, de
 
 
 def _withdraw_node_change(draft: Draft) -> None:
-    """Remove any request to the members to trust or remove nodes, or to vote on a proposal, from the status.
+    """Remove any request to trust, remove or stop nodes, or to vote on a proposal, from the status.
 
     The operator made the request while the service had a primary, and that node may have failed since. Without that
     node, the requested change could leave the service without a quorum.
     """
     status = draft.status
     asked = status.required_action
-    if asked is not None and asked.kind in (ActionKind.TRUST_OR_REMOVE_NODES, ActionKind.VOTE_ON_PROPOSAL):
+    node_changes = (ActionKind.TRUST_OR_REMOVE_NODES, ActionKind.VOTE_ON_PROPOSAL, ActionKind.END_NODES)
+    if asked is not None and asked.kind in node_changes:
         status.next_step, status.required_action = "", None
 
 

@@ -79,7 +79,7 @@ def test_unreported_node_gets_a_note_with_the_cause_and_advice_with_remedies(wor
     assert note == wording
     todo = "\n".join(map(str, advise_on_unreported(ctx, unreported_nodes(ctx, ctx.status.nodes))))
     assert "m1" in todo
-    assert "kubectl -n default delete pod a" in todo.splitlines()
+    assert " && kubectl -n default delete pod a\n" in f"{todo}\n"
     assert "out-of-service" in todo
 
 
@@ -123,7 +123,7 @@ def test_rejected_majority_is_suspected_without_a_recovery_or_pod_deletion(secon
     evidence_of = {evidence.node: evidence.observation for evidence in plan.status.quorum.evidence}
     assert "NodeAffinity" in evidence_of["a"]
     if seconds:
-        assert "kubectl -n default delete pod a b" in plan.status.next_step.splitlines()
+        assert " && kubectl -n default delete pod a b\n" in f"{plan.status.next_step}\n"
 
 
 def test_service_that_still_commits_is_healthy_despite_rejected_pods(wording) -> None:
@@ -139,7 +139,7 @@ def test_rejected_minority_degrades_the_network_and_suggests_deleting_the_pod() 
     first = decide(observation(network(), pods=pods("c"), answers=responses))
     plan = decide(observation(first.status, after=60, pods=pods("c"), answers=responses))
     assert plan.status.phase is Phase.DEGRADED
-    assert "kubectl -n default delete pod c" in plan.status.next_step.splitlines()
+    assert " && kubectl -n default delete pod c\n" in f"{plan.status.next_step}\n"
     assert not [e for e in plan.effects if isinstance(e, DeletePod | ReleasePod)]
 
 
@@ -186,7 +186,7 @@ def test_responding_node_with_a_failed_pod_is_reported_with_a_replacement_comman
     assert plan.status.phase is Phase.RUNNING
     assert "NodeAffinity" in plan.status.message
     named = "b" if primary_last else "a"
-    assert f"kubectl -n default delete pod {named}" in plan.status.next_step.splitlines()
+    assert f" && kubectl -n default delete pod {named}\n" in f"{plan.status.next_step}\n"
     assert plan.status.next_step == wording
     well = decide(observation(known, pods={n: pod(n) for n in members}, answers=quorum(*members), spec=one))
     assert well.status.message == wording

@@ -181,7 +181,7 @@ MUTATIONS = (
     Mutation(
         11,
         "the vote waits for a spare volume to catch up",
-        "domain.recovery.awaited_joiners.is_majority_enough",
+        "domain.recovery.awaited_joiners.is_short_wait_enough",
         lambda _context: False,
         _cloud("test_members_are_asked_while_a_joiner_on_a_spare_volume_still_copies"),
     ),

@@ -1,5 +1,7 @@
 """The mutations that the tests of foreign joiners and of the first opening catch."""
 
+from datetime import timedelta
+
 from ccf_operator.domain.protection.policy_check import PolicyState
 from histories.mutations.mutation import Mutation, UnitTest
 from histories.mutations.replacements import return_false, return_none
@@ -12,6 +14,10 @@ def _joiners(name, **parameters):
 
 def _late_joiners(name, **parameters):
     return UnitTest("histories.service.test_late_joiners", name, parameters)
+
+
+def _second_node(name, **parameters):
+    return UnitTest("histories.service.test_second_node", name, parameters)
 
 
 def _first_opening(name):
@@ -88,25 +94,31 @@ MUTATIONS = (
         _first_opening("test_working_volumes_end_the_hold_only_for_a_new_service"),
     ),
     Mutation(
-        48,
-        "the winner opens alone although its joiners only wait for their disks",
-        "domain.recovery.lone_winner.joiners_without_place",
-        lambda context: [],
-        UnitTest(
-            "histories.service.test_lone_winner",
-            "test_members_are_not_asked_between_two_joiners_whose_disks_do_not_attach",
-            {},
-        ),
+        27,
+        "a service with one node waits indefinitely for a third",
+        "domain.membership.scaling.THIRD_NODE_WAIT",
+        timedelta(days=1),
+        _second_node("test_single_node_trusts_a_second_one_after_waiting_a_minute_for_a_third"),
+    ),
+    Mutation(
+        27,
+        "a service with one node depends on a joiner that must copy a long ledger",
+        "domain.membership.reconfiguration.joiners_of_single_node",
+        lambda _now, joiners, _wanted: tuple(joiners[:2]),
+        _second_node("test_second_node_that_must_copy_a_long_ledger_is_trusted_after_the_advised_step"),
     ),
     Mutation(
         48,
-        "the winner opens alone while a new host pulls the image",
-        "domain.recovery.lone_winner.is_pulling",
+        "a recovered service opens alone",
+        "domain.protection.second_node.awaits_second_node",
         return_false,
-        UnitTest(
-            "histories.service.test_lone_winner",
-            "test_members_are_asked_only_after_a_new_host_has_pulled_the_image",
-            {"kind": History, "seconds": 90},
-        ),
+        _second_node("test_members_are_not_asked_between_two_joiners_whose_disks_do_not_attach"),
+    ),
+    Mutation(
+        48,
+        "a new service is offered with one node",
+        "domain.protection.second_node.awaits_second_node",
+        return_false,
+        _second_node("test_new_service_is_offered_only_with_a_second_node", delay="no host"),
     ),
 )

@@ -1,7 +1,9 @@
-"""Events for joiners that run but never reach their service. `pick` and `how` select a variant."""
+"""Events for joiners that do not start, or never reach their service. `pick` and `how` select a variant."""
 
 from collections.abc import Callable
 
+from ccf_operator.api.node_status import PodState
+from histories.service.recovery_steps import replace_as_advised, set_nodes
 from model.history import History
 
 
@@ -28,9 +30,26 @@ def _change_pod_settings(history: History, pick: int, how: int) -> None:
     history.request_memory(f"{600 + pick}Mi" if how % 4 else None)
 
 
+def _stop_joiner_pods(history: History, pick: int, how: int) -> None:
+    """The next pods get no image or no disk, or stay in `stage`. They need not all have the same fault."""
+    faults = (PodState.PULLING, PodState.ATTACHING, PodState.STAGING)
+    history.cluster.sticks = [faults[pick % 3], faults[how % 3]] * (1 + how)
+
+
+def _open_alone(history: History, pick: int, how: int) -> None:
+    """An administrator sets `spec.nodes` to 1 as advised, and a GitOps tool reverts that a moment later."""
+    if '{"spec":{"nodes":1}}' in history.status.next_step:
+        for nodes in (1, history.spec.nodes):
+            set_nodes(history, nodes)
+            history.reconcile()
+
+
 ARRIVALS: dict[str, Callable[[History, int, int], None]] = {
     "joiners never arrive": _lose_join_requests,
     "joiner arrives": _deliver_join_requests,
     "wait for joiners": _wait_for_joiners,
+    "joiner pods stick": _stop_joiner_pods,
+    "open alone": _open_alone,
+    "replace as advised": lambda history, _pick, _how: replace_as_advised(history),
     "change pod settings": _change_pod_settings,
 }

@@ -1,5 +1,7 @@
 """A recovery does not wait for one bad joiner, and the status says how to replace that joiner."""
 
+import re
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -8,7 +10,7 @@ from ccf_operator.api.node_status import Command
 from histories.search import SEARCH
 from histories.service.events import apply_events, event_sequence, events
 from histories.service.joiner_events import ARRIVALS
-from histories.service.recovery_steps import BOTH, joined, set_nodes, wait, with_candidates
+from histories.service.recovery_steps import BOTH, joined, replace_as_advised, set_nodes, wait, with_candidates
 from model.governed import GovernedHistory
 from model.history import History
 from model.joiner_logs import TIMED_OUT
@@ -72,6 +74,16 @@ def test_majority_waits_one_minute_for_a_joiner_that_never_arrives():
     heal_and_assert_healthy(history)
 
 
+def test_two_of_five_nodes_wait_for_a_majority_until_the_candidate_deadline():
+    history = with_candidates(nodes=5)
+    history.ccf.next_joiners_arrive = [True, False, False, False]
+    reconcile_until(history, lambda: joined(history) == 2)
+    wait(history, history.spec.recovery.candidate_deadline.total_seconds() - 30)
+    assert not is_awaiting_members(history)
+    wait(history, 60)
+    assert (is_awaiting_members(history), joined(history)) == (True, 2)
+
+
 def in_recovery():
     return with_candidates()
 
@@ -106,11 +118,40 @@ def test_status_quotes_the_error_once_and_its_command_replaces_the_joiners(begin
     history, stuck = with_stuck_joiners(begin)
     assert (len(stuck), history.status.message.count(TIMED_OUT)) == (2, 1)
     assert f"{history.status.message}\n{history.status.next_step}" == wording
-    history.delete_pods_as_advised()
-    watch(history, 30)
+    replace_as_advised(history)
+    watch(history, 90)
     assert [record.unregistered_since for record in joiners(history)] == [None, None]
     assert stuck.isdisjoint(record.name for record in joiners(history))
+    assert [volume.name for volume in history.status.volumes if volume.set_aside] == []
     heal_and_assert_healthy(history)
+
+
+@pytest.mark.parametrize("delay", ["the operator has not seen the join", "the service is open"])
+def test_command_for_stuck_joiners_causes_no_second_recovery_after_a_repair(delay):
+    history, _ = with_stuck_joiners(lambda: with_candidates(GovernedHistory))
+    watch(history, 60)
+    advice = history.status.next_step
+    for process in history.ccf.processes.values():
+        process.never_arrives = False
+    history.pass_time(2)
+    if delay == "the service is open":
+        reopen(history)
+
+    for pod in " ".join(re.findall(r" delete pod (.+)", advice)).split():
+        history.delete_by_hand(pod)
+    replace_as_advised(history, advice)
+    reopen(history)
+    watch(history, 120)
+
+    assert history.is_healthy()
+    assert (history.status.recoveries, len(history.status.history)) == (1, 1)
+
+
+def reopen(history):
+    watch(history, 20)
+    history.accept()
+    history.submit_shares()
+    history.settle()
 
 
 @pytest.mark.parametrize("begin", [in_new_service, in_open_service])

@@ -15,6 +15,7 @@ from ccf_operator.model.names import NetworkRef
 from ccf_operator.model.node_proxy import missing_exemption
 from ccf_operator.render.node_spec import Platform, order
 from ccf_operator.render.pod import pod
+from histories.service.recovery_steps import replace_as_advised
 from model.history import HOST_DATA, History
 from model.steps.scenarios import is_awaiting_members, kill
 from support.specs.proxies import PASSWORD, PROXY, variables
@@ -67,6 +68,8 @@ class ProxiedHistory(History):
         assert PASSWORD not in self.status.model_dump_json(exclude={"current_revision", "fallback"})
 
     def assert_gets_all_nodes(self):
+        self.run_to_completion(rounds=6)
+        replace_as_advised(self)  # A joiner with the previous security policy can have started in the meantime.
         self.run_to_completion()
         assert self.is_healthy(), self.status.message
         assert len(self.status.joined_nodes()) == self.spec.nodes
@@ -107,7 +110,7 @@ def recover():
 
 
 @pytest.mark.parametrize("begin", [create, scale_up, replace_failed_node, recover])
-def test_correcting_the_webhook_and_deleting_the_pods_lets_nodes_join(begin, wording):
+def test_correcting_the_webhook_and_replacing_the_joiners_lets_nodes_join(begin, wording):
     history = begin()
     history.injected = NOT_EXEMPT
     history.wait_until_stuck()
@@ -115,11 +118,11 @@ def test_correcting_the_webhook_and_deleting_the_pods_lets_nodes_join(begin, wor
     assert f"{history.status.message}\n{history.status.next_step}" == wording
 
     history.injected = variables(HTTPS_PROXY=PROXY, NO_PROXY=f"localhost,.svc,.{DOMAIN}")
-    history.delete_pods_as_advised()
+    replace_as_advised(history)
     history.assert_gets_all_nodes()
 
 
-def test_pods_of_an_earlier_operator_only_need_to_be_deleted(monkeypatch):
+def test_pods_of_an_earlier_operator_only_need_to_be_replaced(monkeypatch):
     with monkeypatch.context() as earlier_release:
         earlier_release.setattr("ccf_operator.render.pod.with_nodes_exempt", lambda given, _: given)
         history = scale_up(env=NOT_EXEMPT)
@@ -127,7 +130,7 @@ def test_pods_of_an_earlier_operator_only_need_to_be_deleted(monkeypatch):
     [first] = history.status.joined_nodes()
     assert "outdated" in history.status.next_step
 
-    history.delete_pods_as_advised()
+    replace_as_advised(history)
     history.assert_gets_all_nodes()
     assert first.name in [record.name for record in history.status.joined_nodes()]
 
@@ -144,7 +147,7 @@ def test_new_security_policy_lets_confidential_nodes_join(begin, wording):
     history.spec = with_policy(history.spec, NEW_HOST_DATA)
     history.inputs = replace(history.inputs, policy=PolicyInputs({HOST_DATA: "old", NEW_HOST_DATA: "new"}))
     history.change(env=[EnvironmentVariable(**one) for one in variables(HTTPS_PROXY=PROXY, NO_PROXY=DOMAIN)])
-    history.delete_pods_as_advised()
+    replace_as_advised(history)
     if fewer := re.search(r"set spec.nodes to (\d)", advice):
         history.change(nodes=int(fewer[1]))
         history.assert_gets_all_nodes()
@@ -152,7 +155,7 @@ def test_new_security_policy_lets_confidential_nodes_join(begin, wording):
     history.assert_gets_all_nodes()
 
 
-def test_confidential_recovery_continues_without_its_stuck_joiners():
+def test_confidential_recovery_with_stuck_joiners_opens_only_with_one_node_in_the_spec():
     history = scale_up(env=NOT_EXEMPT, confidential=CONFIDENTIAL, storage={"durability": "Periodic"})
     history.cluster.platform = NodePlatform.SEV_SNP
     history.wait_until_stuck()
@@ -160,8 +163,11 @@ def test_confidential_recovery_continues_without_its_stuck_joiners():
     history.settle()
     history.make_requested_decision()
     history.wait_until_stuck()
-    assert "candidateDeadline" in history.status.next_step
+    assert "keeps the previous policy" in history.status.next_step
 
     history.pass_time(history.spec.recovery.candidate_deadline.total_seconds())
+    history.settle()
+    assert (is_awaiting_members(history), '{"spec":{"nodes":1}}' in history.status.next_step) == (False, True)
+    history.change(nodes=1)
     history.settle()
     assert is_awaiting_members(history), history.status.message

@@ -162,10 +162,20 @@ class Invariants:
         self.rule_30_a_terminated_node_has_no_running_staging_pod(history)
         self.rule_8_durability_is_claimed_only_if_it_is_in_effect(history)
         self.rule_8_the_verdict_on_data_loss_is_true(history)
+        self.rule_48_only_a_spec_of_one_node_opens_alone(history)
         self._silence.check(history)
         self._requested.update(filter(None, [member_endpoint.requested_service(history.status)]))
         self._attempt = history.status.attempt
         self._nodes = {record.name: record for record in history.status.nodes}
+
+    def rule_48_only_a_spec_of_one_node_opens_alone(self, history: History) -> None:
+        """When the members may first act on a new or recovered service, a second node has its ledger."""
+        status, key = history.status, member_endpoint.requested_service(history.status)
+        is_open = status.attempt is None and status.service.opened_at is not None
+        if key is None or key in self._requested or is_open or history.spec.nodes == 1:
+            return
+        if sum(service_of(process.log) == key for process in history.ccf.processes.values()) < 2:
+            raise Violation(f"the members may open {key} with one node, although the spec has {history.spec.nodes}")
 
     def rule_31_members_reach_one_service(self, history: History) -> None:
         member_endpoint.check_one_service(history, self._requested)

@@ -708,13 +708,17 @@ def winner_dies_before_members_are_awaited() -> None:
     assert [past.result for past in history.status.history].count(AttemptResult.SUPERSEDED) >= 1
 
 
-def joiners_get_no_snapshot(until: Callable[[History], bool]) -> None:
+def joiners_get_no_snapshot(*, minutes: int) -> None:
     """The winner is alive, so an administrator must abort the attempt. The next attempt replays the whole ledger."""
     history = opened()
     history.cluster.snapshot = 3
     kill(history)
-    reconcile_until(history, lambda: history.status.join_failures is not None and until(history), passes=200)
+    reconcile_until(history, lambda: history.status.join_failures is not None, passes=200)
+    for _ in range(2 * minutes):
+        history.pass_time(30)
+        history.settle()
     assert not history.status.history
+    assert not is_awaiting_members(history)
     assert '"Abort"' in history.status.next_step
     history.decide(Action.ABORT)
     reconcile_until(history, lambda: history.status.paused is not None)
@@ -724,11 +728,11 @@ def joiners_get_no_snapshot(until: Callable[[History], bool]) -> None:
 
 
 def joiners_get_no_snapshot_before_members_are_asked() -> None:
-    joiners_get_no_snapshot(lambda history: not is_awaiting_members(history))
+    joiners_get_no_snapshot(minutes=0)
 
 
-def joiners_get_no_snapshot_and_members_are_asked() -> None:
-    joiners_get_no_snapshot(is_awaiting_members)
+def joiners_get_no_snapshot_for_long() -> None:
+    joiners_get_no_snapshot(minutes=11)
 
 
 def the_winners_disk_fills(*received: int, after: tuple[Callable[[History], None], ...] = ()) -> None:
@@ -1610,7 +1614,7 @@ ALL: tuple[Scenario, ...] = (
     service_is_opened_and_lost_while_joiners_are_partitioned,
     winner_dies_before_members_are_awaited,
     joiners_get_no_snapshot_before_members_are_asked,
-    joiners_get_no_snapshot_and_members_are_asked,
+    joiners_get_no_snapshot_for_long,
     the_winners_disk_fills_before_its_joiners_have_received_anything,
     every_disk_fills_after_the_choice,
     retired_node_is_not_stopped_early,

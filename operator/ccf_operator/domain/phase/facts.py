@@ -13,7 +13,7 @@ from ccf_operator.api.reasons import Reason
 from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.service_status import Verdict
 from ccf_operator.api.spec import RecoveryMode
-from ccf_operator.api.status import NetworkStatus
+from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.ccf.versions.upgrades import Refused
 from ccf_operator.domain.archive.standby import standby_reason
 from ccf_operator.domain.cluster.deletions import Deletion, deletion_blocking_recovery
@@ -32,7 +32,7 @@ from ccf_operator.domain.quorum.stalls import reported_stall
 from ccf_operator.domain.recovery.awaited_joiners import awaited_joiners
 from ccf_operator.domain.recovery.awaited_steps import AwaitedStep, awaited_step
 from ccf_operator.domain.recovery.next_attempt import survivors_to_keep, unfinished_start
-from ccf_operator.domain.recovery.recovered_network import losers
+from ccf_operator.domain.recovery.recovered_network import JOINER_WAIT_LIMIT, losers
 from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapshots, is_overdue
 
 _NO_SERVICE = ServiceView(key="", answers={}, primary=None)
@@ -139,6 +139,12 @@ class Facts:
     def joined_nodes(self) -> int:
         return sum(record.joined_at is not None for record in self.context.status.live_nodes())
 
+    @property
+    def lacks_first_nodes(self) -> bool:
+        """Whether a new service waits for more nodes. A higher `spec.nodes` does not withdraw its offer."""
+        keeps_offer = self.status.phase is Phase.AWAITING_OPEN and not self.ended_nodes
+        return self.joined_nodes < self.context.spec.nodes and not keeps_offer
+
     # The image
 
     @property
@@ -194,6 +200,11 @@ class Facts:
             for record in losers(self.context.status, self.context.attempt, self.context.winner)
             if record.ended is None
         ]
+
+    @property
+    def are_losers_overdue(self) -> bool:
+        """Whether a loser is so slow to terminate that it may be what delays the joiners."""
+        return bool(self.remaining_losers) and self.context.now - self.context.winner.chosen_at > JOINER_WAIT_LIMIT
 
     @cached_property
     def awaited_step(self) -> AwaitedStep | None:

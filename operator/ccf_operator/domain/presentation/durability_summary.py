@@ -10,6 +10,7 @@ from ccf_operator.api.spec import CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation.message import ConditionState
+from ccf_operator.domain.protection.unopened_service import were_members_asked
 from ccf_operator.domain.recovery.data_loss.assessment import may_commit_before_writing
 from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.durations import milliseconds
@@ -72,8 +73,9 @@ def summarize_durability(context: ReadOnlyContext) -> ConditionState:
     found = _summarize_writes(context, nodes)
     if not warns_of_single_node(context.spec, is_disposable=context.observation.is_disposable):
         return found
-    # A recovered service may be opening alone, and more nodes in the spec would hold it again.
-    when = "Set" if context.status.attempt is None else "After the recovery, set"
+    # A recovered service may be about to open alone, and more nodes in the spec would hold it again.
+    attempt = context.status.attempt
+    when = "Set" if attempt is None or were_members_asked(attempt) else "As soon as the members are asked, set"
     warning = f"{SINGLE_NODE_RISK} {when} spec.nodes to 3."
     if found.reason in (DurabilityReason.SYNC_FAILING, DurabilityReason.UNSUPPORTED):
         return found._replace(message=join_sentences(found.message, warning))  # These reasons have their own alert.

@@ -18,7 +18,7 @@ from ccf_operator.domain.presentation.message import Message, Step, clock_time, 
 from ccf_operator.domain.presentation.offers import commands_for
 from ccf_operator.domain.presentation.silent_nodes_advice import start_recovery
 from ccf_operator.domain.protection.opening_hold import nodes_to_check
-from ccf_operator.domain.recovery.awaited_joiners import awaited_joiners, awaited_until
+from ccf_operator.domain.recovery.awaited_joiners import awaited_joiners, vote_deadline
 from ccf_operator.domain.recovery.next_attempt import next_attempt_time
 from ccf_operator.domain.recovery.stalled_candidates import LONG_WAIT
 from ccf_operator.domain.recovery.volume_snapshots import awaited_volume_snapshots
@@ -127,11 +127,10 @@ def _await_joiners(context: ReadOnlyContext) -> list[Step]:
 
 
 def _check_joiners(context: ReadOnlyContext, awaited: Sequence[NodeRecord]) -> Step:
-    deadline = max(awaited_until(context, record) for record in awaited)
     text = (
         f"If nothing changes, the operator stops waiting for {listed('node', [record.name for record in awaited])} at "
-        f"{clock_time(deadline)}. A node that copies a large ledger needs no action. Otherwise, repair its storage or "
-        "its Kubernetes node. To look for the cause, run:"
+        f"{clock_time(vote_deadline(context))}. A node that copies a large ledger needs no action. Otherwise, "
+        "repair its storage or its Kubernetes node. To look for the cause, run:"
     )
     return Step(text, commands_for(context).kubectl("describe", "pod", *(record.pod_name for record in awaited)))
 

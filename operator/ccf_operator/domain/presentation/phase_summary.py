@@ -41,7 +41,6 @@ from ccf_operator.domain.presentation.fallbacks import describe_fallbacks
 from ccf_operator.domain.presentation.held_disk_advice import add_held_disks
 from ccf_operator.domain.presentation.kept_volumes_summary import describe_kept_volumes
 from ccf_operator.domain.presentation.label_advice import add_refused_labels
-from ccf_operator.domain.presentation.lone_winner_advice import add_lone_winner
 from ccf_operator.domain.presentation.long_waits import add_long_wait
 from ccf_operator.domain.presentation.machine_advice import is_stuck_terminating, restart_machines
 from ccf_operator.domain.presentation.message import (
@@ -55,6 +54,7 @@ from ccf_operator.domain.presentation.obstacles import QUOTED, add_obstacles, ad
 from ccf_operator.domain.presentation.operator_member_advice import add_unusable_member
 from ccf_operator.domain.presentation.proxy_advice import advise_on_proxy
 from ccf_operator.domain.presentation.rollout_summary import add_stopped_rollout
+from ccf_operator.domain.presentation.second_node_advice import add_wait_for_second_node, add_wait_for_third_node
 from ccf_operator.domain.presentation.stall_summary import add_stall
 from ccf_operator.domain.presentation.standby_summary import awaiting_takeover, describe_standby
 from ccf_operator.domain.presentation.stopped_nodes_advice import add_signs_of_life
@@ -105,8 +105,10 @@ def with_obstacles(state: PhaseState, message: Message) -> Message:
     message = add_held_disks(context, held, replace(message, problem=problem))
     # These come last, because their steps would otherwise hide the advice for an obstacle.
     message = add_stopped_rollout(context, message)
-    if state.phase is Phase.RECOVERING and state.reason is Reason.JOINING:
-        message = add_lone_winner(context, message)
+    if state.reason is Reason.JOINING:
+        message = add_wait_for_second_node(context, message)
+    if state.phase is Phase.RUNNING:
+        message = add_wait_for_third_node(context, message, state.facts.service, state.facts.membership)
     message = add_long_wait(state, message)
     message = active_site_summary.add_missing_archive(context, message)
     message = message.with_details(active_site_summary.describe_lost_bucket(context), describe_kept_volumes(context))

@@ -176,7 +176,7 @@ MEANINGS: tuple[Meaning, ...] = (
         (Phase.CREATING,),
         Health.WORKS,
         "Nodes are joining the new service. The message shows the progress and any failures.",
-        _NO_ACTION,
+        "No action is needed, unless the message says that the operator waits for a second node.",
     ),
     Meaning(
         Reason.CHECKING_NODES,
@@ -390,7 +390,7 @@ MEANINGS: tuple[Meaning, ...] = (
         (Phase.RECOVERING,),
         Health.WORKS,
         "Nodes are joining the recovered service. The message shows the progress and any failures.",
-        "No action is needed, unless the message says that no second node has a host or a disk.",
+        "No action is needed, unless the message says that the operator waits for a second node.",
         runbook=Runbook.RECOVERY_IN_PROGRESS,
     ),
     Meaning(

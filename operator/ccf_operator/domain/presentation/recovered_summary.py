@@ -160,7 +160,7 @@ def _offer_replay(context: ReadOnlyContext, message: Message) -> Message:
     return (
         message.with_details(
             f"The winner rejects joiners that start from before its snapshot at seqno {seqno}, and a joiner received "
-            "no snapshot. If the members open the service now, it may be left with too few nodes."
+            "no snapshot. Until one does, the service has too few nodes."
         )
         .with_advice(advise_on_obstacles(context.status.obstacles, context.namespace))
         .followed_by(optional(abort))

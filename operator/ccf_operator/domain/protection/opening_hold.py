@@ -11,6 +11,7 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.durability import has_synchronous_failed
 from ccf_operator.domain.protection.platform import nodes_not_on_snp, requires_snp
 from ccf_operator.domain.protection.policy_check import PolicyState, policy_state
+from ccf_operator.domain.protection.second_node import awaits_second_node
 from ccf_operator.domain.protection.unopened_service import (
     current_unknown_nodes,
     is_discarded,
@@ -58,6 +59,9 @@ def opening_hold(context: ReadOnlyContext) -> Reason | None:
     if needs_snp and any(record.platform is None for record in nodes):
         return Reason.CHECKING_NODES
     if needs_ledgers and with_result(nodes, WriteCheckResult.PENDING) and not _are_members_voting(context.status):
+        return Reason.CHECKING_NODES
+    # A recovery waits in its own phase. The plugin asks a member to retry for this reason, and alarms for any other.
+    if context.status.attempt is None and awaits_second_node(context):
         return Reason.CHECKING_NODES
     return None
 

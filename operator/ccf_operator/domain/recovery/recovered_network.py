@@ -39,7 +39,7 @@ from ccf_operator.domain.sentences import join_sentences
 from ccf_operator.model.txid import TxID
 
 JOINER_WAIT_LIMIT = timedelta(seconds=60)
-"""How long the vote waits for a joiner with no running container, and a majority for one that does not arrive."""
+"""How long a majority waits for a joiner that the members would have to trust later."""
 
 
 DEAD_END_CONFIRMATION_TIME = timedelta(seconds=10)

@@ -9,7 +9,6 @@ from collections.abc import Iterator
 from datetime import timedelta
 
 from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult, CandidateStage
-from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.placement.host_wait import SCHEDULER_WAIT
 from ccf_operator.domain.recovery import approval
@@ -120,8 +119,3 @@ def is_host_lost(context: ReadOnlyContext) -> bool:
     has_rebooted = any(ended and not ended.disk_kept and host.ready for ended, host in old)
     is_down = any(not host.ready for _, host in old)
     return is_down and (status.operator_member is not None or not has_rebooted)
-
-
-def is_host_occupied(status: NetworkStatus) -> bool:
-    """Return whether an old node has not terminated, and the operator member can trust a joiner that waits for that."""
-    return status.operator_member is not None and any(record.attempt is None for record in status.live_nodes())

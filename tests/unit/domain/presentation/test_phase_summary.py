@@ -16,7 +16,9 @@ from ccf_operator.domain.membership.scaling import MembershipChanges
 from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.phase.facts import Facts
 from ccf_operator.domain.phase.rules import keeps_last_phase
+from ccf_operator.domain.presentation.message import Message
 from ccf_operator.domain.presentation.reasons import MEANINGS, Health, health_of
+from ccf_operator.domain.presentation.second_node_advice import add_wait_for_second_node
 from ccf_operator.domain.quorum.service import view_service
 from ccf_operator.model import labels
 from support.domain.given import (
@@ -387,6 +389,22 @@ def test_joining_phase_reports_pending_joiners_and_remaining_losers(wording) -> 
     assert summary.reason == "LosersRemain"
     assert "r-b" in summary.message
     assert "out-of-service" in summary.next_step
+
+
+def test_winner_with_a_trusted_joiner_that_is_behind_is_not_advised_to_open_alone(wording) -> None:
+    of = chosen(AttemptPhase.JOINING)
+    of.network = configuration("r-a").model_copy(update={"pending": [[node_id("r-a"), node_id("j")]]})
+    ctx = context(status(WINNER, record("j", attempt=1), attempt=of), after=61)
+    message = add_wait_for_second_node(ctx, Message())
+    assert str(message) == wording
+    assert ("recovery abort" in message.next_step, "spec.nodes" in message.next_step) == (True, False)
+
+
+@pytest.mark.parametrize(("after", "reason"), [(59, "Joining"), (61, "LosersRemain")])
+def test_loser_that_does_not_terminate_is_reported_while_the_winner_is_alone(after: int, reason: str) -> None:
+    left = record("r-b", volume="v-b", command=Command.RECOVER, attempt=1, stop="Loser")
+    of = status(WINNER, left, record("j", attempt=1), attempt=chosen(AttemptPhase.JOINING))
+    assert summary_of(of, answers=quorum("r-a", key=NEW, status="Recovering"), after=after).reason == reason
 
 
 def test_recovered_network_without_a_primary_gets_advice_after_30_seconds() -> None:

@@ -8,7 +8,6 @@ from ccf_operator.api.attempt_status import Candidate, Deferral
 from ccf_operator.api.status import JoinFailures
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.domain.membership.ledger_history import history_source
-from ccf_operator.domain.recovery.awaited_joiners import awaited_joiners
 from ccf_operator.domain.recovery.deferral import judge_deferral
 from ccf_operator.domain.recovery.fencing import history_for_candidate
 from support.domain.given import (
@@ -17,7 +16,6 @@ from support.domain.given import (
     answers,
     attempt,
     candidate,
-    chosen_node,
     claim,
     context,
     record,
@@ -96,17 +94,6 @@ def test_spec_controls_the_deferral(settings: dict[str, Any], expected: Deferral
     ctx = context(status(attempt=attempt(staged("a"), staged("b")), volumes=volumes), spec=spec(**settings))
     assert judge_deferral(ctx, staged("a")) is expected
     assert history_for_candidate(ctx.status, ctx.attempt, ctx.spec, staged("a")).compare_ms == compare_ms
-
-
-@pytest.mark.parametrize(("size", "awaited"), [(1000, ["old", "new"]), (10 << 30, ["old"])])
-@pytest.mark.parametrize("generation", [0, 3], ids=["new volume", "spare volume"])
-def test_vote_does_not_wait_for_a_long_copy(size: int, awaited: list[str], generation: int) -> None:
-    winner = staged("a", uncompared_bytes=size)
-    winner.deferral = Deferral.DEFERRED
-    joiners = [record("old", attempt=1, generation=2, volume="v-b"), record("new", attempt=1, generation=generation)]
-    node = record("r-a", command="Recover", attempt=1, generation=1)
-    ctx = context(status(node, *joiners, attempt=attempt(winner, winner=chosen_node("r-a"))))
-    assert [joiner.name for joiner in awaited_joiners(ctx)] == awaited
 
 
 def test_history_does_not_come_from_a_damaged_primary() -> None:

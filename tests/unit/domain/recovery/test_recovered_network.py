@@ -16,9 +16,8 @@ from ccf_operator.api.node_status import Command, Ended, NodeRecord, Termination
 from ccf_operator.api.status import JoinFailures
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.draft import Draft
-from ccf_operator.domain.observation import ContainerView
 from ccf_operator.domain.quorum.quorum_loss import QuorumLoss
-from ccf_operator.domain.recovery.awaited_joiners import are_joiners_settled, awaited_joiners
+from ccf_operator.domain.recovery.awaited_joiners import awaited_joiners
 from ccf_operator.domain.recovery.fencing import history_for_candidate
 from ccf_operator.domain.recovery.ranking import best_candidate
 from ccf_operator.domain.steps.attempt import reconcile_recovered_network
@@ -34,7 +33,6 @@ from support.domain.given import (
     config,
     configuration,
     context,
-    host_record,
     machine,
     node_id,
     pod,
@@ -251,8 +249,7 @@ def test_a_joiner_counts_when_it_has_caught_up() -> None:
     ("caught_up", "started", "asked_after"),
     [
         pytest.param(30, 5, 90, id="the majority came later"),
-        pytest.param(1, 200, 260, id="its container started later"),
-        pytest.param(1, 590, 650, id="its container started just before candidateDeadline"),
+        pytest.param(1, 50, 61, id="its container started later"),
     ],
 )
 def test_joiner_that_never_arrives_delays_a_majority_for_one_minute(caught_up, started, asked_after) -> None:
@@ -263,11 +260,9 @@ def test_joiner_that_never_arrives_delays_a_majority_for_one_minute(caught_up, s
     assert attempt_of(late).phase is AttemptPhase.AWAITING_MEMBERS
 
 
-def test_joiner_that_never_arrives_delays_a_minority_until_its_deadline() -> None:
+def test_winner_waits_without_a_limit_for_joiners_that_never_arrive() -> None:
     nodes = [winner(joined_at=at(0)), joiner("j1", started_at=at(5)), joiner("j2", started_at=at(5))]
-    responses = recovering_answers("r-a")
-    assert attempt_of(reconcile(*nodes, answers=responses, after=599)).phase is AttemptPhase.JOINING
-    assert attempt_of(reconcile(*nodes, answers=responses, after=601)).phase is AttemptPhase.AWAITING_MEMBERS
+    assert attempt_of(reconcile(*nodes, answers=recovering_answers("r-a"), after=86400)).phase is AttemptPhase.JOINING
 
 
 @pytest.mark.parametrize(
@@ -288,7 +283,7 @@ def test_majority_does_not_wait_for_a_trusted_joiner(committed, pending, first_j
 
 
 def test_joiner_that_is_not_running_delays_the_members_for_one_minute() -> None:
-    nodes = [winner(), joiner("j1", joined_at=at(1)), joiner("j2")]
+    nodes = [winner(joined_at=at(0)), joiner("j1", joined_at=at(0)), joiner("j2")]
     pods = {"r-a": pod("r-a"), "j1": pod("j1"), "j2": pod("j2", ccf=pod("x").stage)}
     assert (
         attempt_of(reconcile(*nodes, answers=recovering_answers("r-a", "j1"), pods=pods, after=59)).phase
@@ -296,58 +291,6 @@ def test_joiner_that_is_not_running_delays_the_members_for_one_minute() -> None:
     )
     assert (
         attempt_of(reconcile(*nodes, answers=recovering_answers("r-a", "j1"), pods=pods, after=61)).phase
-        is AttemptPhase.AWAITING_MEMBERS
-    )
-
-
-@pytest.mark.parametrize(
-    ("state", "since", "after", "host_is_ready", "is_awaited"),
-    [
-        pytest.param("Attaching", 0, 299, True, True, id="its disk is being reattached"),
-        pytest.param("Attaching", 0, 301, True, False, id="its disk never attaches"),
-        pytest.param("Attaching", 0, 61, False, False, id="its host is down"),
-        pytest.param("Staged", 200, 201, True, True, id="between its containers after a slow attachment"),
-        pytest.param("Unscheduled", 30, 61, True, False, id="no host has capacity"),
-    ],
-)
-def test_scheduled_joiner_delays_the_members_while_its_pod_starts(state, since, after, host_is_ready, is_awaited):
-    starting = joiner("j1", state=state, state_since=at(since), machine=host_record())
-    known = status(winner(), starting, attempt=running_attempt())
-    pods = {"j1": pod("j1", phase="Pending", ccf=ContainerView())}
-    ctx = context(known, after=after, pods=pods, machines={"m1": machine(ready=host_is_ready)})
-    assert bool(awaited_joiners(ctx)) is is_awaited
-
-
-PREPARING = ContainerView(waiting_reason="PodInitializing")
-
-
-@pytest.mark.parametrize(
-    ("state", "shown", "is_asked"),
-    [
-        pytest.param("Pulling", {"stage": PREPARING}, False, id="the image of stage"),
-        pytest.param("Staged", {}, False, id="the image of CCF"),
-        pytest.param("Pulling", {"ccf": ContainerView(waiting_reason="ErrImagePull")}, True, id="the pull has failed"),
-        pytest.param("Staged", {"is_gated": True}, True, id="no kubelet has the pod"),
-        pytest.param("Staged", {"others": {"mesh": ContainerView(running=True)}}, True, id="an injected container"),
-    ],
-)
-def test_lone_winner_waits_only_for_a_pull_without_an_error(state, shown, is_asked) -> None:
-    starting = joiner("j1", node_id=None, state=state, state_since=at(0), machine=host_record())
-    pods = {"j1": pod("j1", phase="Pending", **{"ccf": PREPARING, **shown})}
-    known = status(winner(joined_at=at(0)), starting, attempt=running_attempt())
-    ctx = context(known, after=61, pods=pods, machines={"m1": machine()})
-    assert are_joiners_settled(ctx) is is_asked
-
-
-def test_staging_joiner_has_the_same_deadline_as_a_running_joiner() -> None:
-    nodes = [winner(), joiner("j1", joined_at=at(1)), joiner("j2", node_id=None)]
-    pods = {"r-a": pod("r-a"), "j1": pod("j1"), "j2": pod("j2", stage=pod("x").ccf, ccf=ContainerView())}
-    assert (
-        attempt_of(reconcile(*nodes, answers=recovering_answers("r-a", "j1"), pods=pods, after=599)).phase
-        is AttemptPhase.JOINING
-    )
-    assert (
-        attempt_of(reconcile(*nodes, answers=recovering_answers("r-a", "j1"), pods=pods, after=601)).phase
         is AttemptPhase.AWAITING_MEMBERS
     )
 

@@ -142,6 +142,8 @@ def test_trusted_joiners_that_never_catch_up_need_a_new_attempt_instead_of_one_n
     wait(history, 700)
     assert (is_awaiting_members(history), OPEN_ALONE in history.status.next_step) == (False, False)
     history.delete_pods_as_advised()
+    wait(history, 60)
+    history.make_requested_decision()  # The empty volumes cannot prove that this service never opened.
     wait(history, 200)
     assert (is_awaiting_members(history), joined(history)) == (True, 3)
 

@@ -39,7 +39,7 @@ def test_virtual_first_node_blocks_the_opening_only_if_snp_is_required(spec, hol
         platform=NodePlatform.VIRTUAL,
     )
     status = NetworkStatus(nodes=[first], service=ServiceStatus(public_key="key"))
-    context = ReadOnlyContext(History(**spec).observe(), status)
+    context = ReadOnlyContext(History(1, **spec).observe(), status)
     assert opening_hold(context) == hold
     assert summarize_platform(context)[:2] == (False, reason)
 

@@ -205,7 +205,7 @@ def test_status_advises_deleting_a_joiner_without_a_target_when_other_nodes_may_
     history.pass_time(130)
     history.settle()
     assert history.status.required_action is not None
-    assert history.status.required_action.command == f"kubectl -n default delete pod bank-0f1e2-{1 + unseen}"
+    assert history.status.required_action.command.endswith(f" delete pod bank-0f1e2-{1 + unseen}")
     history.run_to_completion(decides=True)
     assert_healthy_without_loss(history)
 

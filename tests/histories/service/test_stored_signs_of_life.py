@@ -54,7 +54,7 @@ def test_restored_status_offers_no_second_service_until_the_nodes_are_named(pass
     assert seen_alive(history) == names
     history.reconcile()
     assert stop_and_name_as_advised(history), history.status.next_step
-    for pod in re.findall(r"delete pod (.*)", history.status.next_step):
+    for pod in re.findall(r" delete pod (.*)", history.status.next_step):
         for name in pod.split():
             history.delete_by_hand(name)
     decide_as_requested(history)

@@ -199,8 +199,8 @@ snapshot. | #8043 | `stage` provides the snapshot and verifies it against the le
 was meant to fix it | The operator has no ledger secret, so it cannot detect this. It retries a failed candidate \
 without a snapshot. It does not do so for a joining node. |
 | A rekey while clients write can produce an entry that nothing decrypts. | CCF facts §14.10 | The operator \
-[stops the primary](../runbooks/clients-failing.md#the-message-names-a-rekey), and gives the node of a one-node network \
-one worker. |
+[stops the primary](../runbooks/clients-failing.md#the-message-names-a-rekey), and gives the node of a one-node \
+network one worker. |
 | `trigger_snapshot` may fail before the service is open. | #6469 | The operator proposes it only to open services. |
 | A request for a ledger file may be redirected to a node that no longer exists (*inferred*). | #7550 | The operator \
 does not follow redirects to other nodes. It queries each node directly. |

@@ -122,12 +122,6 @@ class NetworkCommands:
         deletion = ("delete", "pod", *pods)
         return f"{self.is_advised(*deletion)} && {self.kubectl(*deletion)}"
 
-    def evict(self, pod: str) -> str:
-        """Return the command that deletes a pod only if its PodDisruptionBudget allows that."""
-        eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod}}
-        path = f"/api/v1/namespaces/{self.namespace}/pods/{pod}/eviction"
-        return f"{_echo(eviction)} | {kubectl_command('create', '--raw', path, '-f', '-')}"
-
     def allow_deletion(self, *claims: str) -> str:
         """Return the command that exempts these PVCs from the network's deletion protection."""
         return self.kubectl("annotate", "pvc", *claims, f"{labels.ALLOW_DELETION}=true", "--overwrite")

@@ -180,7 +180,7 @@ def _request_replacement(history: HangHistory, advice: str) -> bool:
 
 def _delete_pods(history: HangHistory, advice: str) -> bool:
     named = " ".join(re.findall(r" delete pod (.+)", advice)).split()
-    named = [name for name in named if f"/pods/{name}/eviction" not in advice]  # `_evict_primary` decides on those.
+    named = [name for name in named if f"top the primary {name}." not in advice]  # `_stop_primary` decides on those.
     pods = [pod for pod in history.cluster.pods.values() if pod.name in named and not pod.deleting]
     stopped = frozenset(pod.process.node_id for pod in pods if pod.process is not None)
     if commits(history) and not commits(history, without=stopped):
@@ -192,15 +192,14 @@ def _delete_pods(history: HangHistory, advice: str) -> bool:
     return bool(pods)
 
 
-def _evict_primary(history: HangHistory, advice: str) -> bool:
+def _stop_primary(history: HangHistory, advice: str) -> bool:
     """The advice can depend on a rekey, of which the administrator knows."""
     leader = history.leader()
-    if leader is None or f"/pods/{leader.pod}/eviction" not in advice or not is_stalled_by_rekey(leader):
+    if leader is None or f"top the primary {leader.pod}." not in advice or not is_stalled_by_rekey(leader):
         return False
     if history.cluster.pods[leader.pod].deleting:
         return False
-    if not history.evict(leader.pod):
-        history.delete_by_hand(leader.pod)
+    history.delete_by_hand(leader.pod)
     return True
 
 
@@ -272,7 +271,7 @@ _STEPS = {
     "stops and names nodes": lambda history, advice: stop_and_name_as_advised(history),
     "checks hosts": _check_hosts,
     "deletes pods": _delete_pods,
-    "evicts the primary": _evict_primary,
+    "stops the primary": _stop_primary,
     "adds hosts": _add_hosts,
     "resumes the rollout": _resume_rollout,
     "excludes volumes": _exclude_volumes,

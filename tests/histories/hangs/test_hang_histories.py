@@ -121,7 +121,7 @@ def test_history_that_once_failed_heals_or_names_a_step_that_works(name):
 
 @pytest.mark.parametrize(
     ("rekey", "counted"),
-    [(("rekey", 0, 0), "primary stopped after a rekey"), (("rekey", 3, 0), "administrator evicts the primary")],
+    [(("rekey", 0, 0), "primary stopped after a rekey"), (("rekey", 3, 0), "administrator stops the primary")],
 )
 def test_histories_reach_both_ends_of_a_stalled_rekey(rekey, counted):
     history, error = play(Script(Setup(), event_sequence(rekey)))

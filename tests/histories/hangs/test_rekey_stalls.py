@@ -39,6 +39,12 @@ def advised_commands(history):
     return [step.commands[0] for step in offered_steps(history.status.next_step)]
 
 
+def follow_advice(history):
+    [deletion] = [step for step in offered_steps(history.status.next_step) if "delete pod" in step.commands[0]]
+    follow_step(history, deletion)
+    watch(history, 20)
+
+
 def with_log_level(level):
     def change(history):
         history.spec = history.spec.model_copy(update={"log_level": level})
@@ -162,7 +168,7 @@ def test_primary_stays_while_the_other_nodes_cannot_take_over(fault):
     history = stalled_with(fault)
     assert (stops(history), condition(history)) == (0, STUCK)
     assert "rekey" in history.status.message
-    assert not any("eviction" in command for command in advised_commands(history))
+    assert not any("delete pod" in command for command in advised_commands(history))
 
 
 def test_status_warns_against_stopping_a_primary_that_is_needed(wording):
@@ -192,6 +198,16 @@ def test_primary_stays_while_a_pending_configuration_needs_it():
     assert stops(history) == 0
 
 
+def test_advice_ends_a_stall_during_which_the_network_is_scaled_down():
+    """The removal follows the refused entry, so only the primary has that configuration."""
+    history = stalled()
+    leader = history.leader()
+    leader.append(Entry(leader.view, "nodes", nodes=frozenset({leader.node_id, backups(history)[0].node_id})))
+    watch(history, 90)
+    follow_advice(history)
+    assert (commits(history), history.status.recoveries) == (True, 0)
+
+
 def test_stop_is_withdrawn_if_a_backup_fails_before_the_pod_is_deleted():
     history = stalled(operator_member=False)
     primary, history.refused = history.leader(), frozenset({DeletePod})
@@ -207,16 +223,23 @@ MISSING_EVIDENCE = [hide_logs, rotate_log, with_log_level(LogLevel.FAIL), with_l
 
 
 @pytest.mark.parametrize("hide", MISSING_EVIDENCE, ids=["unreadable", "rotated", "level Fail", "level Fatal"])
-def test_advised_eviction_ends_a_stall_that_the_logs_do_not_prove(hide):
+def test_advised_deletion_ends_a_stall_that_the_logs_do_not_prove(hide):
     history = stalled()
     hide(history)
     watch(history, 90)
-    primary = history.leader().pod
     assert stops(history) == 0
-    assert f"/pods/{primary}/eviction" in advised_commands(history)[0]
-    assert history.evict(primary)
-    watch(history, 20)
+    follow_advice(history)
     assert (commits(history), history.status.recoveries) == (True, 0)
+
+
+def test_deletion_is_no_longer_advised_after_a_backup_has_failed():
+    history = stalled(operator_member=False)
+    rotate_log(history)
+    watch(history, 90)
+    assert any("delete pod" in command for command in advised_commands(history))
+    history.kill(backups(history)[0].pod)
+    watch(history, 4)
+    assert "delete pod" not in history.status.model_dump_json()
 
 
 def forbid_evictions(history):
@@ -234,14 +257,13 @@ def lose_one_backup(history):
 
 
 @pytest.mark.parametrize(("nodes", "use_up_budget"), [(3, forbid_evictions), (3, begin_rollout), (5, lose_one_backup)])
-def test_advice_ends_the_stall_if_the_disruption_budget_refuses_the_eviction(nodes, use_up_budget):
+def test_advice_ends_the_stall_if_the_disruption_budget_allows_no_eviction(nodes, use_up_budget):
     history = stalled(nodes=nodes)
     rotate_log(history)
     use_up_budget(history)
     watch(history, 90)
     assert not history.evict(history.leader().pod)
-    follow_step(history, offered_steps(history.status.next_step)[-1])
-    watch(history, 20)
+    follow_advice(history)
     assert (commits(history), history.status.recoveries) == (True, 0)
 
 

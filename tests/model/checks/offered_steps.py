@@ -112,8 +112,6 @@ def _run_all(history: History, commands: list[str]) -> None:
 def _run(history: History, command: str) -> None:
     words = shlex.split(re.sub(r"-n \S+", "", _without_check(command)))
     match words:
-        case ["echo", manifest, "|", "kubectl", "create", "--raw", *_]:
-            history.evict(json.loads(manifest)["metadata"]["name"])
         case ["echo", manifest, *_]:
             _create_decision(history, CCFRecoveryDecisionSpec.model_validate(json.loads(manifest)["spec"]))
         case ["kubectl", "ccf", "recovery", ("abort" | "resume") as action, _]:

@@ -110,11 +110,6 @@ def taint(context: ReadOnlyContext, effect: Literal["NoExecute", "NoSchedule"]) 
     return Offer(taint_command(effect=effect), consequences.of_taint(stakes_of(context)))
 
 
-def evict(context: ReadOnlyContext, pod: str) -> Offer:
-    """Evict the pod of a voter. Kubernetes refuses that if the quorum needs the node when the command runs."""
-    return Offer(commands_for(context).evict(pod), consequences.of_stopping(stakes_of(context), [pod]))
-
-
 def delete_attachments(context: ReadOnlyContext, attachments: Mapping[str, str]) -> Offer:
     """Make the storage driver detach disks from deleted Nodes. `attachments` has the Node of each VolumeAttachment.
 

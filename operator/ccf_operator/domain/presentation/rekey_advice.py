@@ -17,25 +17,16 @@ def describe_refusal(refused: RefusedEntries) -> str:
     return f"The operator cannot see in the log of {nodes} whether the cause is {_CAUSE}."
 
 
-def end_refusal(context: ReadOnlyContext, refused: RefusedEntries) -> list[Step]:
-    """Return the steps that let another node become the primary."""
+def end_refusal(context: ReadOnlyContext, refused: RefusedEntries) -> Step:
+    """Return the step that lets another node become the primary."""
     primary = refused.primary.name
     if not refused.has_successors:
-        warning = (
+        return Step(
             f"Do not stop the primary {primary}, because too few other nodes respond and hold every committed "
             "transaction. If a node is unreachable or behind, repair it first."
         )
-        return [Step(warning)]
-    evict = "Evict the primary"
+    stop = "Stop the primary"
     if not refused.is_logged:
-        evict = f"If a member has just done either, or if the backup nodes log `{REFUSAL}`, evict the primary"
+        stop = f"If a member has just done either, or if the backup nodes log `{REFUSAL}`, stop the primary"
     result = "Another node takes over, and rolls back the rekey and the pending writes:"
-    # Without a commit, no node is replaced and no configuration completes, so such a refusal is permanent.
-    delete = (
-        "The PodDisruptionBudget can refuse that eviction although the other nodes can take over, for example during a "
-        "rollout. In that case, delete the pod:"
-    )
-    return [
-        Step(f"{evict} {primary}. {result}", offers.evict(context, primary)),
-        Step(delete, offers.delete_pods(context, [primary])),
-    ]
+    return Step(f"{stop} {primary}. {result}", offers.delete_pods(context, [primary]))

@@ -53,23 +53,24 @@ def add_stall(facts: Facts, message: Message) -> Message:
     stall = summarize_stall(facts.status)
     if stall is None:
         return message
-    problem = Message(stall.message)
+    problem, kind = Message(stall.message), ActionKind.OTHER
     if facts.stall is Reason.COMMITS_STALLED:
         refused = find_refused_entries(facts.context, facts.service)
         if refused is not None:
             problem = problem.with_details(describe_refusal(refused))
+            kind = ActionKind.END_NODES if refused.has_successors else kind
         steps, may_end = _commit_steps(facts, refused), facts.has_copying_voter
     else:
         assert facts.status.connection_stall is not None
         steps, may_end = _connection_steps(facts.context, facts.status.connection_stall), facts.is_rolling_out
-    advice = optional(*steps) if may_end else for_person(ActionKind.OTHER, *steps)
+    advice = optional(*steps) if may_end else for_person(kind, *steps)
     return problem.with_details(message.problem).followed_by(message).followed_by(advice)
 
 
 def _commit_steps(facts: Facts, refused: RefusedEntries | None) -> list[Step]:
     context, steps = facts.context, []
     if refused is not None:
-        steps += end_refusal(context, refused)
+        steps.append(end_refusal(context, refused))
     if refused is not None and refused.is_logged:
         return steps if refused.has_successors else [*steps, *_recovery_steps(context)]
     if facts.has_copying_voter:

@@ -4,7 +4,7 @@ A rekey that races with a write can encrypt one entry with the wrong secret (CCF
 entry but keep replying, so nothing commits and no election begins. A new primary rolls the entry back.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from ccf_operator.api.ccf_settings import LogLevel
 from ccf_operator.api.node_status import NodeRecord, StopReason
@@ -69,7 +69,7 @@ def find_refused_entries(context: ReadOnlyContext, observed: ServiceView) -> Ref
         commit,
         backups,
         is_logged=any(stall_log(context, record).has_refusal for record in backups),
-        has_successors=can_take_over(context, observed, backups, commit),
+        has_successors=can_take_over(context, _without_refused_configurations(observed, backups), backups, commit),
     )
 
 
@@ -84,6 +84,16 @@ def _stalled_backups(context: ReadOnlyContext, observed: ServiceView) -> list[No
         if record.name in observed.answers and replies_to_primary(observed, record)
         if _last_signed(observed, record.name) < last_signed
     ]
+
+
+def _without_refused_configurations(observed: ServiceView, backups: list[NodeRecord]) -> ServiceView:
+    """Drop the pending configurations that no backup has. They follow the refused entry, and go with the primary."""
+    reported = [observed.answers[record.name].consensus for record in backups]
+    if None in reported:
+        return observed
+    received = {config for consensus in reported if consensus is not None for config in consensus.configs}
+    committed, *pending = observed.configs
+    return replace(observed, configs=(committed, *(config for config in pending if config in received)))
 
 
 def _may_refuse(context: ReadOnlyContext, record: NodeRecord) -> bool:

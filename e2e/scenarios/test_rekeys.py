@@ -1,13 +1,17 @@
 """The network of `init --unattended` survives rekeys while clients write."""
 
+import json
 import re
 
 import pytest
 
+from ccf_operator.ccf.governance.actions import trigger_ledger_rekey
+from ccf_operator.cli.errors import Exit
 from e2e.harness.documentation_reader import open_terminal
 from e2e.harness.recommended_setup import open_recommended
 from e2e.harness.rekeys import busy_clients, needs_real_ccf, rekey
 from e2e.harness.running_agents import documented_settings, running_agents, wait_until_witnessed
+from support.docs.member_changes import run_as, shares, write_keys
 from support.docs.pages import Reading
 
 pytestmark = [pytest.mark.alone, pytest.mark.ccf_release, needs_real_ccf]
@@ -16,7 +20,7 @@ REKEYS = 20
 
 
 def wait_for_all_nodes(bank):
-    bank.writer.wait_for_more(5, within=90)
+    bank.writer.wait_for_more(1, within=90)
     bank.wait_for(
         "every node is back",
         lambda status: (status["reason"], status["readyNodes"], len(status["nodes"])) == ("Running", "3/3", 3),
@@ -24,17 +28,34 @@ def wait_for_all_nodes(bank):
     )
 
 
+def repeat_until_applied(bank, terminal, member, command):
+    """Cast the deciding vote as the manual says, and return how often it was rolled back."""
+    for rollbacks in range(REKEYS):
+        wait_for_all_nodes(bank)
+        output = run_as(terminal, member, f'{command} || echo "exit $?"', within=180)
+        if "accepted and applied" in output:
+            return rollbacks
+        assert ("Your message was rolled back" in output, f"exit {Exit.REFUSED:d}" in output) == (True, True), output
+    raise AssertionError("Every vote was rolled back.")
+
+
 @pytest.mark.extended
-def test_rekeys_need_no_recovery_and_no_administrator(setting):
+def test_rekeys_and_a_removal_need_no_recovery_and_no_administrator(setting, tmp_path):
     bank = open_recommended(setting)
     bank.writer.start()
+    write_keys(bank.consortium.members, tmp_path)
+    (tmp_path / "rekey.json").write_text(json.dumps({"actions": [trigger_ledger_rekey()]}))
     stalls = 0
-    with busy_clients(bank):
+    with open_terminal(setting, tmp_path) as terminal, busy_clients(bank):
         for _ in range(REKEYS):
-            wait_for_all_nodes(bank)
-            stalls += not rekey(bank)
-        wait_for_all_nodes(bank)
-    print(f"{stalls} of {REKEYS} rekeys stalled. The client's longest gap was {bank.writer.longest_pause():.1f} s.")
+            proposal = re.search(
+                r"Proposal ([0-9a-f]+)", run_as(terminal, "alice", "kubectl ccf propose bank rekey.json")
+            )
+            stalls += repeat_until_applied(bank, terminal, "bob", f"kubectl ccf vote bank {proposal[1]} yes")
+        run_as(terminal, "alice", "kubectl ccf member remove bank carol")
+        stalls += repeat_until_applied(bank, terminal, "bob", "kubectl ccf member remove bank carol")
+        assert shares(terminal) == (2, ["alice", "bob"])
+    print(f"{stalls} votes stalled the commits. The client's longest gap was {bank.writer.longest_pause():.1f} s.")
     stops = [event for event in bank.events() if event["reason"] == "RekeyStalled"]
     assert (len(stops), bank.status()["recoveries"], bank.kubectl.list("ccfrecoverydecisions")) == (stalls, 0, [])
     bank.check_nothing_is_missing()
@@ -70,11 +91,10 @@ def test_network_that_loses_its_majority_during_a_stall_reopens_by_the_runbook(s
         for agent in refusing:
             agent.wait_for_refusal("Governance")
             assert agent.run("reserve-share", str(certificate)).returncode == 0
-            print(decide_with_the_plugin(terminal, agent, "submit-share", "Governance"))
+            decide_with_the_plugin(terminal, agent, "submit-share", "Governance")
 
         bank.wait_for("the operator asks for a pin", lambda it: it["reason"] == "LedgerUndecryptable", within=400)
         [plan] = [terminal.run(block.text) for block in page.section("1. Read the plan")]
-        print(plan)
         volume = re.search(r"kubectl ccf recovery pin bank (\S+)", plan)[1]
         assert volume != bad_volume
         terminal.run(f"VOLUME={volume}")

@@ -17,8 +17,9 @@ def write_keys(members: Iterable[GeneratedMember], directory: Path) -> None:
         (directory / f"{one.name}_privk.pem").write_text(one.key_pem)
 
 
-def run_as(terminal: Terminal, name: str, commands: str) -> str:
-    return terminal.run(f"(\nexport CCF_MEMBER_CERT={name}_cert.pem CCF_MEMBER_KEY={name}_privk.pem\n{commands}\n)")
+def run_as(terminal: Terminal, name: str, commands: str, within: float = 120) -> str:
+    keys = f"export CCF_MEMBER_CERT={name}_cert.pem CCF_MEMBER_KEY={name}_privk.pem"
+    return terminal.run(f"(\n{keys}\n{commands}\n)", within)
 
 
 def agree(terminal: Terminal, commands: str) -> None:

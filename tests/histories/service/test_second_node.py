@@ -225,6 +225,22 @@ def test_second_node_that_must_copy_a_long_ledger_is_trusted_after_the_advised_s
     assert len(history.trusted()) == 2
 
 
+def test_two_nodes_in_the_spec_keep_the_running_joiner_although_the_stuck_one_is_older():
+    history = GovernedHistory(1, snapshots={"txCount": 10})
+    history.settle()
+    history.open()
+    history.settle()
+    for _ in range(12):
+        history.write()
+    history.cluster.sticks = [PodState.ATTACHING, None, *[PodState.ATTACHING] * 20]
+    set_nodes(history, 3)
+    wait(history, 150)
+    assert (len(history.trusted()), "set spec.nodes to 2" in history.status.next_step) == (1, True)
+    set_nodes(history, 2)
+    wait(history, 30)
+    assert len(history.trusted()) == 2
+
+
 @BOTH
 @pytest.mark.parametrize("nodes", [2, 3])
 def test_members_are_asked_only_after_a_late_host_has_brought_a_second_node(kind, nodes):

@@ -130,7 +130,7 @@ def _is_untried(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
 
 
 def _spare_joiners(joiners: list[NodeRecord], untried: list[NodeRecord], unknown: int, wanted: int) -> list[NodeRecord]:
-    """Return the joiners beyond the number wanted: the `untried` ones first, then the newest.
+    """Return the joiners beyond the number wanted: the `untried` ones, then those without an ID, then the newest.
 
     A new service can trust a joiner before the operator has reached it. A joiner that has not reported its node ID may
     therefore be one of the `unknown` trusted nodes, which match no record. Such a joiner is neither counted twice nor
@@ -139,7 +139,7 @@ def _spare_joiners(joiners: list[NodeRecord], untried: list[NodeRecord], unknown
     without_id = sum(record.node_id is None for record in joiners)
     spare = len(joiners) - without_id + max(without_id, unknown) - wanted
     stoppable = [record for record in joiners if record.node_id is not None or not unknown]
-    stoppable.sort(key=lambda r: (r in untried, r.planned_at), reverse=True)
+    stoppable.sort(key=lambda r: (r in untried, r.node_id is None, r.planned_at), reverse=True)
     return stoppable[: max(0, spare)]
 
 

@@ -135,8 +135,9 @@ class NetworkCommands:
         return self.kubectl("patch", "ccf", self.network, KEPT_BY_FLUX, "--type", "merge", "-p", merge_patch)
 
     def is_patch(self, command: str) -> bool:
-        """Return whether a command line starts with a `patch` of this CCFNetwork."""
-        return command.startswith(f"{self.kubectl('patch', 'ccf', self.network)} ")
+        """Return whether a command line runs a `patch` of this CCFNetwork, possibly after a check."""
+        start = f"{self.kubectl('patch', 'ccf', self.network)} "
+        return any(part.startswith(start) for part in command.split(" && "))
 
     def propose(self, proposal: object, file: str) -> str:
         """Return the command that writes a proposal to a file and submits it."""

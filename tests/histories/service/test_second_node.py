@@ -9,6 +9,7 @@ from ccf_operator.domain.effects import CreateNode
 from ccf_operator.domain.recovery.recovered_network import JOINER_WAIT_LIMIT
 from histories.service.recovery_steps import BOTH, joined, set_nodes, wait, with_candidates
 from model.checks.member_endpoint import selected
+from model.checks.offered_steps import follow_step, offered_steps
 from model.governed import GovernedHistory
 from model.history import History
 from model.steps.scenarios import (
@@ -88,8 +89,7 @@ def test_recovery_names_the_delay_and_opens_alone_only_after_the_advised_step(de
     wait(history, 600)
     assert (is_awaiting_members(history), OPEN_ALONE in history.status.next_step) == (False, True)
 
-    set_nodes(history, 1)
-    history.reconcile()
+    follow_step(history, offered_steps(history.status.next_step)[-1])
     assert is_awaiting_members(history)
     set_nodes(history, 3)
     history.settle()
@@ -158,6 +158,19 @@ def test_service_that_the_members_accepted_too_early_can_open_alone(wording):
     set_nodes(history, 1)
     history.settle()
     assert history.status.reason == Reason.RECOVERY_SHARES
+
+
+def test_command_to_open_alone_removes_no_node_after_the_joiners_have_arrived():
+    history = without_hosts(GovernedHistory)
+    wait(history, 100)
+    [step] = offered_steps(history.status.next_step)
+    cordon(history, False)
+    heal_and_assert_healthy(history)
+
+    follow_step(history, step)
+    wait(history, 60)
+
+    assert len(history.trusted()) == 3
 
 
 def new_service_with_one_node(fault):

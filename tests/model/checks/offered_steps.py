@@ -23,6 +23,7 @@ from model.kubernetes_model import Violation
 from support.specs.effective import effective_spec
 
 _COMMAND = re.compile(r"(kubectl|echo|crictl) ")
+_CHECK = re.compile(r"^kubectl -n \S+ get ccf .*? \| grep -wF (?P<words>.*?) >/dev/null && ")
 _READS = re.compile(r"crictl ps |kubectl (-n \S+ )?(get|describe|logs|events|top|cp|exec) ")
 _CHANGES_NO_LEDGER = re.compile(
     r"kubectl ccf (ack|renew|trust|vote|withdraw|propose|open|submit-share|replace|rollout) "
@@ -32,8 +33,16 @@ _CHANGES_NO_LEDGER = re.compile(
 
 
 def _without_check(command: str) -> str:
-    """Remove the check that the status still advises a deletion. It passes, because the trial begins immediately."""
-    return re.sub(r"^kubectl -n \S+ get ccf .*? >/dev/null && ", "", command)
+    """Remove the check that the status still advises the command."""
+    return _CHECK.sub("", command)
+
+
+def _passes_check(history: History, command: str) -> bool:
+    if (check := _CHECK.match(command)) is None:
+        return True
+    [words], status = shlex.split(check["words"]), history.status
+    texts = (status.next_step, *(condition.message for condition in status.conditions))
+    return any(re.search(rf"(?<!\w){re.escape(words)}(?!\w)", text) for text in texts)
 
 
 @dataclass
@@ -110,6 +119,8 @@ def _run_all(history: History, commands: list[str]) -> None:
 
 
 def _run(history: History, command: str) -> None:
+    if not _passes_check(history, command):
+        return
     words = shlex.split(re.sub(r"-n \S+", "", _without_check(command)))
     match words:
         case ["echo", manifest, *_]:
@@ -123,7 +134,7 @@ def _run(history: History, command: str) -> None:
             for name in history.cluster.pods.keys() & set(pods):
                 history.delete_by_hand(name)
         case ["kubectl", "patch", "ccf", *_, "&&", "kubectl", "delete", "ccf", _]:
-            for part in command.split(" && "):
+            for part in _without_check(command).split(" && "):
                 _run(history, part)
         case ["kubectl", "delete", "ccf", _]:
             if history.spec.is_deletion_protected:

@@ -291,8 +291,9 @@ def allow_unenforced_policy(context: ReadOnlyContext) -> Offer:
 
 
 def open_alone(context: ReadOnlyContext) -> Offer:
-    """Let a new or recovered service open without a second node."""
-    return Offer(commands_for(context).patch('{"spec":{"nodes":1}}'), consequences.OPEN_ALONE)
+    """Let a new or recovered service open without a second node. Run late, the patch alone would remove nodes."""
+    commands, patch = commands_for(context), '{"spec":{"nodes":1}}'
+    return Offer(f"{commands.is_advised(patch)} && {commands.patch(patch)}", consequences.OPEN_ALONE)
 
 
 def sync_periodically(context: ReadOnlyContext) -> Offer:

@@ -45,6 +45,13 @@ def test_pods_are_deleted_only_while_the_status_advises_it(advice: str, deletes:
     assert changes == ("-n default delete pod n-1 n-2\n" if deletes else "")
 
 
+def test_patch_that_follows_a_check_runs_and_is_recognized(tmp_path: Path) -> None:
+    patch = '{"spec":{"nodes":1}}'
+    command = f"{COMMANDS.is_advised(patch)} && {COMMANDS.patch(patch)}"
+    assert run(command, f"Run:\n{command}", tmp_path).endswith(f"-p {patch}\n")
+    assert COMMANDS.is_patch(command)
+
+
 def test_advice_to_stop_a_node_is_withdrawn_as_soon_as_no_quorum_is_seen() -> None:
     stop = RequiredAction(actor=Actor.PERSON, kind=ActionKind.END_NODES, targets=["c"])
     nodes, voters = [record(name, serving=True) for name in "abc"], configuration(*"abc")

@@ -130,7 +130,7 @@ def require_no_hold(network: Network) -> None:
     if hold == Reason.CHECKING_NODES:
         raise Failure(
             Exit.NOT_NOW,
-            "The operator has not finished checking the nodes of this service.",
+            "The operator is still checking the nodes of this service, or waits for a second node to join.",
             f"Wait until the status asks the members to act. To check, run:\n  {status}",
         )
     raise Failure(

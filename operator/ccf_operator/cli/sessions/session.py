@@ -201,8 +201,9 @@ def _rolled_back(tx_id: str, access: Access) -> Failure:
 
 def _how_to_repeat(access: Access) -> str:
     return (
-        "Run the same command again. If it rekeys the ledger, as the removal of a member with a share does, first wait "
-        f"until every node is back, and choose a quiet moment. {access.nodes_advice}"
+        "A likely cause is a rekey while clients wrote. Removing a member who has a share also rekeys the ledger. In "
+        "that case, wait until every node serves clients again, and choose a quiet moment. Then run the same command "
+        f"again. {access.nodes_advice}"
     )
 
 

@@ -20,8 +20,8 @@ from ccf_operator.domain.recovery.recovered_network import JOINER_WAIT_LIMIT
 from ccf_operator.model import labels
 
 _RULE = (
-    "The operator asks the members after a second node has joined, so that no commit depends on one disk. There is no "
-    "time limit."
+    "The operator asks the members to open the service only after a second node has joined, so that no commit depends "
+    "on one disk. There is no time limit."
 )
 
 
@@ -137,6 +137,6 @@ def _look_for_cause(context: ReadOnlyContext, joiners: Sequence[NodeRecord]) -> 
 def _open_alone(context: ReadOnlyContext) -> Step:
     text = (
         f"To open the service alone, run this command. Set spec.nodes back to {context.spec.nodes} as soon as the "
-        "members are asked:"
+        "status asks the members to open it:"
     )
     return Step(text, offers.open_alone(context))

@@ -198,8 +198,15 @@ def test_node_with_an_overdue_sync_that_takes_part_keeps_its_place_and_its_clien
     assert has_clients(history, node)
 
 
-def test_single_node_with_a_hung_disk_is_not_ready_and_must_keep_running():
+def single_node_with_two_workers():
+    """Release 0.11.0 planned such nodes. Unlike one with one worker, it responds while its disk hangs."""
     history = network(nodes=1)
+    history.leader().has_one_worker, history.status.nodes[0].has_one_worker = False, None
+    return history
+
+
+def test_single_node_with_a_hung_disk_is_not_ready_and_must_keep_running():
+    history = single_node_with_two_workers()
     node = hang_one_disk(history, of_primary=True)
     volume = history.status.node(node.pod).volume
     for ready in ("True", "False"):
@@ -216,7 +223,7 @@ def test_single_node_with_a_hung_disk_is_not_ready_and_must_keep_running():
 
 @pytest.mark.parametrize("report", [None, SyncReport(0, "No reply.")], ids=["operator restart", "lost request"])
 def test_single_node_with_a_hung_disk_does_not_become_ready_without_a_report(report):
-    history = network(nodes=1)
+    history = single_node_with_two_workers()
     node = hang_one_disk(history, of_primary=True)
     run_for(history, 2 * WAIT)
     report_sync(history, node, report)

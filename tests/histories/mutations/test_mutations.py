@@ -74,11 +74,11 @@ def test_every_decision_rule_has_an_invariant_or_a_listed_exception() -> None:
     The Kubernetes model checks rule 3 when a candidate starts. Rules 19 to 21 do not apply to decisions. Rule 23 needs
     failing nodes, and rules 24 to 27 need long ledgers. Rules 28, 29 and 32 have their own histories, with faulty
     endpoints, zones and foreign nodes. Rules 33 to 36, 41 and 42 need an archive, and rule 37 needs a drill. The
-    histories with hangs check rules 38 to 40 and 43, and those with admission webhooks check rules 44 and 45.
+    histories with hangs check rules 38 to 40, 43 and 49, and those with admission webhooks check rules 44 and 45.
     Those with foreign joiners check rules 46 and 47, and those with late hosts check rule 48.
     Those with a ledger that cannot be decrypted check rule 50.
     """
-    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, *range(32, 49), 50} == RULES
+    assert rules_checked() | {3, 19, 20, 21, 23, 24, 25, 26, 27, 28, 29, *range(32, 51)} == RULES
 
 
 def test_no_effect_deletes_a_volume() -> None:

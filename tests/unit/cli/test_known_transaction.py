@@ -29,9 +29,9 @@ VIEWS = [2] * 50 + [6] * 50 + [8] * 10
 """The view of each seqno. The ledger was recovered up to 6.100, and the new service has committed ten transactions."""
 
 
-def reporting_primary(node_id):
+def reporting_primary(node_id, view=VIEWS[-1]):
     network = {"service_status": "Open", "service_certificate": SERVICE, "recovery_count": 1, "primary_id": node_id}
-    return httpx.Response(200, json=network)
+    return httpx.Response(200, json=network | {"current_view": view})
 
 
 def ledger(request):
@@ -107,6 +107,26 @@ def backup(*statuses):
 
 async def test_a_backup_gets_time_to_reach_the_transaction():
     assert (await checked("2.50", backup("Unknown", "Pending", "Committed"))).finding is GOOD
+
+
+def primary_of_view_7(*statuses):
+    left = list(statuses)
+
+    def answer(request):
+        is_status = request.url.path == "/node/tx"
+        return httpx.Response(200, json={"status": left.pop(0)}) if is_status else reporting_primary("a" * 64, view=7)
+
+    return answer
+
+
+async def test_a_deposed_primary_gets_time_to_learn_of_a_later_view():
+    node = primary_of_view_7("Unknown", "Committed")
+    assert (await checked("8.111", node, recovering=False, created=TxID(8, 200))).finding is GOOD
+
+
+async def test_a_primary_that_stays_in_an_earlier_view_proves_the_loss(monkeypatch):
+    monkeypatch.setattr(catching_up, "CATCH_UP_TIMEOUT", 0)
+    assert (await checked("8.111", primary_of_view_7("Unknown"), recovering=False)).finding is BAD
 
 
 async def test_a_backup_proves_a_loss_only_if_the_recovered_ledger_ends_earlier(monkeypatch):

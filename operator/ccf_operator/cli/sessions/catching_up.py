@@ -70,11 +70,11 @@ async def wait_for_transaction(session: Session, tx_id: TxID) -> str:
     deadline = clock() + CATCH_UP_TIMEOUT
     while True:
         status = await _read_status(session, tx_id)
-        # The primary has every committed transaction, so it is the only node for which Unknown means absent.
-        may_be_behind = status == TransactionStatus.UNKNOWN and not await _is_primary(session)
+        is_overdue = clock() >= deadline
+        may_be_behind = status == TransactionStatus.UNKNOWN and not await _has_every_commit(session, tx_id, is_overdue)
         if status != TransactionStatus.PENDING and not may_be_behind:
             return status
-        if clock() >= deadline:
+        if is_overdue:
             why = f"Node {session.node} has not committed transaction {tx_id}. It may be catching up."
             raise not_ready(why, session.access.status_command)
         await asyncio.sleep(POLL_SECONDS)
@@ -89,8 +89,14 @@ async def _read_status(session: Session, tx_id: TxID) -> str:
         raise not_ready(why, session.access.status_command) from error
 
 
-async def _is_primary(session: Session) -> bool:
-    return (await session.read("/node/network", parse_network)).primary_id == session.node_id
+async def _has_every_commit(session: Session, tx_id: TxID, is_overdue: bool) -> bool:
+    """Return whether the node is the primary, which is the only node for which Unknown means absent.
+
+    A primary of an earlier view than the transaction's may have been deposed. It steps down within an election timeout.
+    """
+    network = await session.read("/node/network", parse_network)
+    may_be_deposed = network.current_view is not None and network.current_view < tx_id.view and not is_overdue
+    return network.primary_id == session.node_id and not may_be_deposed
 
 
 def not_ready(why: str, status_command: str) -> Failure:

@@ -417,13 +417,14 @@ async def test_printed_commands_delete_their_pvcs(cluster, protected, tmp_path) 
     succeeds(cluster, "create", "-f-", manifest=volume)
     with pytest.raises(NotRenderable) as other_source:
         check_restore_source(network, {"spec": {"dataSource": {}}}, {"metadata": {"name": "restored"}, "spec": {}})
+    drill = offers.delete_drill(context).command.partition(" && ")[2]  # This network's status does not advise it.
     commands = {
         ("lost-0", "lost-1"): offers.delete_claims(context, iter(["lost-0", "lost-1"])).command,
         ("damaged",): offers.delete_volume(context, given.claim("damaged", reclaim_policy="Delete")).command,
         ("retained",): offers.delete_volume(context, retained).command,
         ("unbound",): offers.delete_unbound_claims(context, ["unbound"]).command,
         ("restored",): str(other_source.value).partition("Delete it with: ")[2],
-        (names.restored_volume("bank", context.uid),): offers.delete_drill(context).command,
+        (names.restored_volume("bank", context.uid),): drill,
     }
     with controlled(cluster, tmp_path):
         for claims, command in commands.items():

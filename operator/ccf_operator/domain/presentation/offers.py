@@ -188,10 +188,9 @@ def delete_network(context: ReadOnlyContext) -> Offer:
 
 def delete_drill(context: ReadOnlyContext) -> Offer:
     """Delete a restore drill and its volume."""
-    commands = commands_for(context)
     # The network comes first, so that it is deleted even if its PVC does not exist.
-    network = _without_protection(context, commands.kubectl("delete", "ccf", context.name))
-    claim = commands.delete_claims(names.restored_volume(context.name, context.uid))
+    network = delete_network(context).command
+    claim = commands_for(context).delete_claims(names.restored_volume(context.name, context.uid))
     consequence = Harmless("This command deletes only a copy, so it loses no data.")
     return Offer(f"{network} && {claim}", consequence)
 

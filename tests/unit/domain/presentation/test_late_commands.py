@@ -7,7 +7,9 @@ from pathlib import Path
 import pytest
 
 from ccf_operator.api.required_action import ActionKind, Actor, RequiredAction
+from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decide import decide
+from ccf_operator.domain.presentation import offers
 from ccf_operator.model import labels
 from ccf_operator.model.command_lines import NetworkCommands
 from support.domain.given import configuration, observation, pod, record, status
@@ -61,3 +63,11 @@ def test_advice_to_stop_a_node_is_withdrawn_as_soon_as_no_quorum_is_seen() -> No
     during_election = decide(observation(known, answers={}, pods=pods)).status
     assert during_election.phase == "Running"
     assert "delete pod" not in during_election.model_dump_json()
+
+
+@pytest.mark.parametrize("is_finished_drill", [True, False], ids=["the drill", "a later network with its name"])
+def test_only_the_finished_drill_is_deleted(is_finished_drill: bool, tmp_path: Path) -> None:
+    known = status()
+    command = offers.delete_drill(ReadOnlyContext(observation(known), known)).command
+    changes = run(command, command if is_finished_drill else "No action is required.", tmp_path)
+    assert ("delete ccf bank" in changes, bool(changes)) == (is_finished_drill, is_finished_drill)

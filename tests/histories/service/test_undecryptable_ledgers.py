@@ -31,7 +31,7 @@ from model.steps.undecryptable import (
     give_shares,
     lost_during_stall,
 )
-from unit.cli.documented import parse
+from support.cli.documented import parse
 
 
 def failed_services(history):

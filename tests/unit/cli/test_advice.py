@@ -9,10 +9,10 @@ from ccf_operator.cli.cluster.network import Network
 from ccf_operator.cli.views.advice import out_of_service_commands
 from ccf_operator.domain.presentation.member_instructions import how_to_open, how_to_submit_shares
 from support.cli import phases
+from support.cli.documented import parse
 from support.cli.phases import observe
 from support.cli.screens import advised_commands
 from support.domain import given
-from unit.cli.documented import parse
 
 OPENING = ProposalStatus(
     id="ab" * 32, state="Open", actions=[], opens=True, proposer="alice", ballots=["alice"], missing=["bob"]

@@ -8,9 +8,9 @@ import pytest
 
 from ccf_operator.cli.display.cluster_flags import selecting, with_flags
 from ccf_operator.cli.views.recovery_plan import plan
+from support.cli.documented import parse
 from support.cli.phases import WORLDS, observe
 from support.cli.screens import advised_commands
-from unit.cli.documented import parse
 
 ROOT = Path(__file__).resolve().parents[3]
 PAGES = sorted({*(ROOT / "docs").rglob("*.md")} - {ROOT / "docs/reference/cli.md"})

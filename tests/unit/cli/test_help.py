@@ -10,7 +10,7 @@ from ccf_operator.cli.app import GROUPS, run
 from ccf_operator.cli.errors import Exit
 from ccf_operator.cli.examples import EXAMPLES
 from hack import cli_reference
-from unit.cli.documented import COMMANDS
+from support.cli.documented import COMMANDS
 
 
 def command_paths(command, *path):

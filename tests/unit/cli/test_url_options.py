@@ -9,8 +9,8 @@ from ccf_operator.ccf.governance.actions import remove_node, transition_node_to_
 from ccf_operator.cli.app import run
 from ccf_operator.cli.connections.url_access import named_node_changes
 from ccf_operator.cli.errors import Exit, Failure
+from support.cli.documented import COMMANDS
 from support.consortium.members import generate_operator_member
-from unit.cli.documented import COMMANDS
 
 pytestmark = pytest.mark.component
 

@@ -81,4 +81,5 @@ def test_sole_node_with_a_hung_disk_is_kept_and_its_storage_is_named(durability,
     history.run(600)
     assert (history.status.attempt, history.status.node(node.pod).stop) == (None, None)
     assert f"describe pvc {volume}" in history.status.next_step
+    assert "Do not stop the node or start a recovery" in history.status.next_step
     assert f"{history.status.message}\n{history.status.next_step}" == wording

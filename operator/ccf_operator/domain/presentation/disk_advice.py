@@ -7,8 +7,13 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.durability import is_sync_stuck, may_respond_with_hung_disk
 from ccf_operator.domain.presentation.message import Step, listed
 from ccf_operator.domain.presentation.offers import commands_for
+from ccf_operator.domain.quorum.stalls import sole_voter
 
 _WITHOUT_REPLY = (UnresponsiveCause.NO_REPLY, UnresponsiveCause.TIMED_OUT)
+_KEEP_SOLE_NODE = (
+    "Do not stop the node or start a recovery while its disk hangs. It can have reported commits that it has not "
+    "written yet, and no other node has them."
+)
 
 
 def check_disks(context: ReadOnlyContext, unheard: Iterable[NodeRecord]) -> list[Step]:
@@ -29,19 +34,20 @@ def check_disks(context: ReadOnlyContext, unheard: Iterable[NodeRecord]) -> list
 
 def check_disks_of_silent_nodes(context: ReadOnlyContext, silent: Iterable[NodeRecord]) -> list[Step]:
     """Return the check for those of the nodes whose only worker may be waiting for its disk."""
-    suspects = [
+    waiting = [
         record
         for record in silent
-        if record.has_one_worker and not is_sync_stuck(context, record)
-        if record.silence is not None and record.silence.cause in _WITHOUT_REPLY
+        if record.has_one_worker and record.silence is not None and record.silence.cause in _WITHOUT_REPLY
     ]
+    warnings = [Step(_KEEP_SOLE_NODE)] if sole_voter(context.status) in waiting else []
+    suspects = [record for record in waiting if not is_sync_stuck(context, record)]
     if not suspects:
-        return []
+        return warnings
     text = (
         "A node with one worker thread stops responding while its disk hangs, and continues when the disk does. "
         f"Check the storage of {listed('node', [record.name for record in suspects])}:"
     )
-    return [_describe_volumes(context, text, suspects)]
+    return [_describe_volumes(context, text, suspects), *warnings]
 
 
 def _describe_volumes(context: ReadOnlyContext, text: str, nodes: list[NodeRecord]) -> Step:

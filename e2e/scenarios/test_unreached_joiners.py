@@ -1,4 +1,7 @@
-"""The operator never reaches the second joiner of a recovery, which is trusted or never arrives."""
+"""The operator never reaches a joiner of a recovery, which is trusted or never arrives."""
+
+import json
+import re
 
 import pytest
 
@@ -12,6 +15,7 @@ JOINERS_OF_A_RECOVERY_WAIT = (
     f"if grep -q '\"Join\"' /config/config.json && [ -d /ledger/volume/gen-1 ]; "
     f"then until [ -e {GATE} ]; do sleep 0.5; done; fi"
 )
+OPEN_ALONE = re.compile(r'(?m)^kubectl .* patch .*"nodes":1.*$')
 
 
 @pytest.mark.parametrize("is_killed", [True, False], ids=["killed right after its join", "only unreachable"])
@@ -59,6 +63,26 @@ def test_majority_waits_only_a_minute_for_a_joiner_that_never_arrives(network, s
 
     bank.wait_for_phase("AwaitingMembers", within=90)
     assert "joinedAt" not in bank.record(second)
+    bank.accept_recovery()
+    bank.wait_for("the service opens", lambda status: status["recoveries"] == 1)
+    assert bank.missing() == []
+
+
+def test_recovery_without_joiners_opens_alone_only_by_the_printed_command(network, setting):
+    bank = network(spec={"command": command_with_prelude(setting, JOINERS_OF_A_RECOVERY_WAIT)}).open()
+    bank.write()
+    bank.kill(*bank.trusted())
+    bank.wait_for_winner()
+    eventually("both joiners wait at the gate", lambda: _gated_joiners(bank), within=120)
+    status = bank.wait_for("the status names a step", lambda it: OPEN_ALONE.search(it.get("nextStep", "")), within=120)
+    assert status["phase"] == "Recovering"
+
+    command = OPEN_ALONE.search(status["nextStep"])[0]
+    bank.kubectl.shell(command)
+    bank.wait_for_phase("AwaitingMembers", within=60)
+    bank.kubectl.run("patch", "ccfnetwork", bank.name, "--type=merge", "-p", json.dumps({"spec": {"nodes": 3}}))
+    bank.kubectl.shell(f"{command} || true")  # A late repetition must change nothing.
+    assert bank.kubectl.get("ccfnetwork", bank.name)["spec"]["nodes"] == 3
     bank.accept_recovery()
     bank.wait_for("the service opens", lambda status: status["recoveries"] == 1)
     assert bank.missing() == []

@@ -61,14 +61,24 @@ def test_rekeys_and_a_removal_need_no_recovery_and_no_administrator(setting, tmp
     bank.check_nothing_is_missing()
 
 
-def decide_with_the_plugin(terminal, agent, command, accepted):
+def rekey_until_a_stall(bank, agents):
+    with busy_clients(bank):
+        for _ in range(3 * REKEYS):
+            if not rekey(bank):
+                return
+            bank.writer.wait_for_more(5)
+            wait_until_witnessed(bank, agents)  # Otherwise, they would also refuse the shares of this rekey.
+    raise AssertionError("CCF no longer has the race.")
+
+
+def decide_with_the_plugin(terminal, agent, command, *accepted):
     """Run a command of docs/runbooks/agent-refused.md with the state, the policy and the keys of an agent."""
-    files = agent.directory
+    files, flags = agent.directory, " ".join(f"--accept-failed-check {check}" for check in accepted)
     return terminal.run(
         f"CCF_MEMBER_CERT={files}/cert.pem CCF_MEMBER_KEY={agent.key_file} "
         f"CCF_MEMBER_ENC_KEY={agent.encryption_key_file} "
         f"kubectl ccf {command} --url {agent.url} --witness {agent.state_dir}/state.json --policy {files}/policy.json "
-        f"--accept-failed-check {accepted} --yes"
+        f"{flags} --yes"
     )
 
 
@@ -80,13 +90,13 @@ def test_network_that_loses_its_majority_during_a_stall_reopens_by_the_runbook(s
     with running_agents(bank, **documented_settings(bank)) as agents, open_terminal(setting, tmp_path) as terminal:
         primary, backups = bank.primary(), bank.backups()
         bad_volume = next(record["volume"] for record in bank.records() if record["name"] == primary)
-        with busy_clients(bank):
-            assert not all(rekey(bank) for _ in range(3 * REKEYS)), "CCF no longer has the race."
+        rekey_until_a_stall(bank, agents)
         bank.kill(*backups)
 
         # The primary's ledger wins. It has shares that never committed, so the agents refuse to submit theirs.
         status = bank.wait_for("the members accept", lambda it: it["reason"] == "RecoveryShares", within=180)
-        certificate, refusing = tmp_path / "service_cert.pem", agents[:2]
+        certificate, (*refusing, third) = tmp_path / "service_cert.pem", agents
+        third.stop()  # Whether it continues depends on whether it saw the proposal before the stall.
         certificate.write_text(status["attempt"]["winner"]["serviceCertificate"])
         for agent in refusing:
             agent.wait_for_refusal("Governance")
@@ -110,10 +120,10 @@ def test_network_that_loses_its_majority_during_a_stall_reopens_by_the_runbook(s
             agent.stop()
         for agent in refusing:
             if bank.status()["reason"] == "AcceptService":
-                decide_with_the_plugin(terminal, agent, "open", "OneSuccessor")
+                decide_with_the_plugin(terminal, agent, "open", "OneSuccessor", "Proposals")
         for agent in refusing:
             if bank.status()["phase"] == "AwaitingMembers":
-                decide_with_the_plugin(terminal, agent, "submit-share", "OneSuccessor")
+                decide_with_the_plugin(terminal, agent, "submit-share", "OneSuccessor", "Proposals")
         bank.wait_for_recovered(within=180)
 
         certificate.write_text(bank.identity()["service_cert.pem"])
@@ -121,5 +131,5 @@ def test_network_that_loses_its_majority_during_a_stall_reopens_by_the_runbook(s
             agent.start().wait_for_refusal("OneSuccessor")
             assert agent.run("trust", str(certificate)).returncode == 0
         bank.writer.wait_for_more(5)
-        wait_until_witnessed(bank, agents)
+        wait_until_witnessed(bank, refusing)
     bank.check_nothing_is_missing()

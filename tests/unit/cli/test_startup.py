@@ -8,7 +8,7 @@ import pytest
 from ccf_operator import __version__, cli
 from ccf_operator.cli.app import GROUPS, run
 from ccf_operator.cli.errors import Exit
-from unit.cli import documented
+from support.cli import documented
 
 pytestmark = pytest.mark.component
 

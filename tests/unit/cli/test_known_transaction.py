@@ -94,15 +94,19 @@ async def test_a_status_that_the_plugin_does_not_know_is_refused():
     assert (await checked("2.50", lambda _: httpx.Response(200, json={"status": "Archived"}))).finding is BAD
 
 
-def backup(*statuses):
-    """Return a node that is not the primary, and reports these statuses in turn."""
+def reporting_in_turn(statuses, primary, view=VIEWS[-1]):
+    """Return a node that names this primary and view, and reports these statuses in turn."""
     left = list(statuses)
 
     def answer(request):
         is_status = request.url.path == "/node/tx"
-        return httpx.Response(200, json={"status": left.pop(0)}) if is_status else reporting_primary("d" * 64)
+        return httpx.Response(200, json={"status": left.pop(0)}) if is_status else reporting_primary(primary, view)
 
     return answer
+
+
+def backup(*statuses):
+    return reporting_in_turn(statuses, primary="d" * 64)
 
 
 async def test_a_backup_gets_time_to_reach_the_transaction():
@@ -110,13 +114,7 @@ async def test_a_backup_gets_time_to_reach_the_transaction():
 
 
 def primary_of_view_7(*statuses):
-    left = list(statuses)
-
-    def answer(request):
-        is_status = request.url.path == "/node/tx"
-        return httpx.Response(200, json={"status": left.pop(0)}) if is_status else reporting_primary("a" * 64, view=7)
-
-    return answer
+    return reporting_in_turn(statuses, primary="a" * 64, view=7)
 
 
 async def test_a_deposed_primary_gets_time_to_learn_of_a_later_view():

@@ -16,6 +16,7 @@ from ccf_operator.api.base import ApiModel
 from ccf_operator.api.ccf_settings import Enclave, ExtraInterface, LogFormat, Redirections
 from ccf_operator.api.endpoint_patterns import unusable_patterns
 from ccf_operator.api.node_status import Command
+from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.configuration_keys import known_part
 from ccf_operator.ccf.versions.operator_features import OperatorFeature, enabled_features
 from ccf_operator.ccf.versions.version import CCFVersion
@@ -76,6 +77,12 @@ LARGEST_SNAPSHOT = "10GB"
 CCF's default of 200MB is too small for a growing service, so this uses CCF's default limit for joiners instead.
 """
 
+SNAPSHOT_FETCH_ATTEMPTS = 60
+"""How often a backup node asks the primary for a new snapshot, with a pause of one second.
+
+It starts to ask before the primary has written the file, which takes about ten seconds for 300 MB. CCF's default is 3.
+"""
+
 
 @cache
 def _environment() -> Environment:
@@ -92,6 +99,9 @@ def config_json(order: NodeOrder) -> str:
     """Return a node's configuration file as JSON (CCF facts §3), without the keys that its CCF version lacks."""
     configuration = json.loads(_environment().get_template("config.json.j2").render(_variables(order)))
     share_snapshots(configuration, order.version, order.peer_versions)
+    # CCF sleeps on a worker between the attempts. Without another one, the node could neither acknowledge nor vote.
+    if "backup_fetch" in configuration["snapshots"] and _has_second_worker(order):
+        configuration["snapshots"]["backup_fetch"]["max_attempts"] = SNAPSHOT_FETCH_ATTEMPTS
     interfaces = configuration["network"]["rpc_interfaces"]
     for name in interfaces.keys() & CLOSED_ENDPOINTS.keys():
         interfaces[name] |= _accepted_endpoints(CLOSED_ENDPOINTS[name])
@@ -176,7 +186,7 @@ def _variables(order: NodeOrder) -> dict[str, Any]:
         "jwt": _with_milliseconds(spec.jwt, "key_refresh_interval"),
         "log_format": spec.log_format.value if spec.log_format is not LogFormat.TEXT else None,
         "hands_over": order.hands_over if spec.ignore_first_sigterm else None,
-        "worker_threads": 0 if record.has_one_worker else spec.worker_threads,
+        "worker_threads": _worker_threads(order),
         "idle_connection_ms": _milliseconds(spec.idle_connection_timeout),
         "client_connection_ms": _milliseconds(spec.client_connection_timeout),
         "tick_ms": _milliseconds(spec.tick_interval),
@@ -186,6 +196,15 @@ def _variables(order: NodeOrder) -> dict[str, Any]:
         "memory": _explicit_settings(spec.memory),
         "historical_cache_soft_limit": spec.historical_cache_soft_limit,
     }
+
+
+def _worker_threads(order: NodeOrder) -> int | None:
+    return 0 if order.record.has_one_worker else order.spec.worker_threads
+
+
+def _has_second_worker(order: NodeOrder) -> bool:
+    threads = _worker_threads(order)
+    return supports(order.version, Capability.TWO_WORKERS_BY_DEFAULT) if threads is None else threads > 0
 
 
 def _extra_interface(given: ExtraInterface, order: NodeOrder) -> dict[str, Any]:

@@ -150,7 +150,28 @@ def test_operator_features_are_enabled_only_if_all_peers_support_them(
         "operator": to_operator,
         "join": to_nodes,
     }
-    assert config["snapshots"]["backup_fetch"] == {"enabled": True, "target_rpc_interface": "join", "max_size": "10GB"}
+    fetch = config["snapshots"]["backup_fetch"]
+    assert (fetch["enabled"], fetch["target_rpc_interface"], fetch["max_size"]) == (True, "join", "10GB")
+
+
+@pytest.mark.parametrize(
+    ("version", "workers", "has_one_worker", "attempts"),
+    [
+        pytest.param("7.0.34", None, None, 60, id="two workers by default"),
+        pytest.param("7.0.17", None, None, 60, id="first release with that default"),
+        pytest.param("7.0.16", 1, None, 60, id="second worker from the spec"),
+        pytest.param("7.0.16", None, None, None, id="one worker by default"),
+        pytest.param("7.0.34", 0, None, None, id="one worker from the spec"),
+        pytest.param("7.0.34", None, True, None, id="one worker because the node was alone"),
+    ],
+)
+def test_backup_node_waits_for_a_large_snapshot_unless_that_blocks_its_only_worker(
+    version: str, workers: int | None, has_one_worker: bool | None, attempts: int | None
+) -> None:
+    order = order_of(Command.JOIN, ccfVersion=version, workerThreads=workers)
+    order.record.has_one_worker = has_one_worker
+
+    assert json.loads(config_json(order))["snapshots"]["backup_fetch"].get("max_attempts") == attempts
 
 
 def test_node_planned_by_an_earlier_release_has_no_join_interface() -> None:

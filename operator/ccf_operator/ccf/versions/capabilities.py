@@ -34,6 +34,7 @@ class Capability(StrEnum):
     HANDOVER_ON_STOP = "HandoverOnStop"
     FOLLOWERS_KEEP_UNSIGNED_ENTRIES = "FollowersKeepUnsignedEntries"
     REPLIES_BEFORE_WRITES = "RepliesBeforeWrites"
+    TWO_WORKERS_BY_DEFAULT = "TwoWorkersByDefault"
     BACKPRESSURE_OF_SLOW_DISKS = "BackpressureOfSlowDisks"
     RESPONDS_WITH_HUNG_DISK = "RespondsWithHungDisk"
 
@@ -135,6 +136,12 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
         "Replies to clients do not wait for earlier ledger writes. A single node can therefore report a commit that "
         "it has not written, so its recovery after a crash requires approval. Larger networks are not affected.",
         "#8117; *inferred*",
+    ),
+    Capability.TWO_WORKERS_BY_DEFAULT: Row(
+        since("7.0.17"),
+        "A node runs two workers by default. A backup node with a second worker waits a minute for the primary to "
+        "write a snapshot. With one worker, it waits two seconds, and can miss a large snapshot.",
+        "#8404, #8411",
     ),
     Capability.BACKPRESSURE_OF_SLOW_DISKS: Row(
         since("7.0.19"),

@@ -27,6 +27,12 @@ from ccf_operator.model import names
 DAMAGE_REPORT_TIMEOUT = timedelta(minutes=1)
 """The longest time to keep a copier that found a damaged volume, so that the network's reconcile sees its report."""
 
+SNAPSHOT_AT_RISK = timedelta(seconds=30)
+"""How long after a copier's creation an election restarts the attempt, which then requests another snapshot.
+
+The election may have rolled back the snapshot that closes the open ledger chunk, and the backup would end early.
+"""
+
 
 def decide_copy(view: BackupView) -> BackupPlan:
     """Advance a copy that is not finished."""
@@ -50,7 +56,7 @@ def _record_progress(status: CCFBackupStatus, view: BackupView, pod: PodView) ->
         else:
             _record_report(status, view, report)
         return False
-    if (obstacle := find_obstacle(view)) is not None:
+    if (obstacle := find_obstacle(view, is_under_way=view.now - pod.created_at >= SNAPSHOT_AT_RISK)) is not None:
         set_incomplete(status, *obstacle, view.now)
         return False
     if _is_kubernetes_node_lost(view):

@@ -9,6 +9,7 @@ from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.domain.backups.conditions import is_backoff_over, set_incomplete
 from ccf_operator.domain.backups.plan import BackupView
 from ccf_operator.domain.governance.snapshots import supports_snapshot_requests
+from ccf_operator.domain.helper_pods.long_reads import is_recovery_near, must_stop_long_reads
 from ccf_operator.domain.nodes.ledger_sources import is_known_as_damaged, primary_of, uncompared_volumes
 
 SERVING = (Phase.RUNNING, Phase.DEGRADED)
@@ -37,8 +38,8 @@ def begin_backup_attempt(status: CCFBackupStatus, view: BackupView) -> NodeRecor
     return node
 
 
-def find_obstacle(view: BackupView) -> tuple[BackupReason, str] | None:
-    """Return the reason and the message if the backup cannot run now, or None."""
+def find_obstacle(view: BackupView, *, is_under_way: bool = False) -> tuple[BackupReason, str] | None:
+    """Return the reason and the message if the backup cannot start now, or cannot continue if it `is_under_way`."""
     network = view.network
     if network is None or view.network_spec is None:
         return BackupReason.NO_NETWORK, f"CCFNetwork {view.spec.network} does not exist in this namespace."
@@ -49,7 +50,7 @@ def find_obstacle(view: BackupView) -> tuple[BackupReason, str] | None:
             "spec.destination.volumeSnapshot instead."
         )
         return BackupReason.VOLUMES_NOT_SHARED, why
-    busy = network.attempt is not None or network.start is not None or network.quorum.unseen_since is not None
+    busy = must_stop_long_reads(network) if is_under_way else is_recovery_near(network)
     if busy or network.phase not in SERVING:
         why = (
             "The backup is waiting until the network is serving and no recovery is pending. The network's phase is "

@@ -10,6 +10,7 @@ from ccf_operator.api.spec import AccessMode, CCFNetworkSpec, Storage
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.helper_pods.long_reads import is_recovery_near
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners
 from ccf_operator.domain.nodes.ledger_sources import present_check, uncompared_volumes
 from ccf_operator.domain.volumes.disk_space import (
@@ -171,7 +172,3 @@ def lacks_snapshot_for_upgrade(status: NetworkStatus, record: NodeRecord, spec: 
 def is_at_rest(status: NetworkStatus) -> bool:
     """Return whether the network is running and no recovery is imminent. A recovery needs the CPU and the disks."""
     return status.phase is Phase.RUNNING and not is_recovery_near(status)
-
-
-def is_recovery_near(status: NetworkStatus) -> bool:
-    return status.attempt is not None or status.start is not None or status.quorum.unseen_since is not None

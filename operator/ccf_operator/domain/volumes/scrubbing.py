@@ -17,10 +17,12 @@ from ccf_operator.api.volume_status import ScrubFailure, VolumeRecord
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, ScrubSpareVolume, ScrubVolume
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_changes, own_pods
+from ccf_operator.domain.helper_pods.long_reads import is_recovery_near, must_stop_long_reads
 from ccf_operator.domain.helper_pods.policy import Kind, kind_of
 from ccf_operator.domain.nodes.ledger_sources import check_of, present_check, uncompared_volumes
 from ccf_operator.domain.nodes.termination import describe_ccf_failure
 from ccf_operator.domain.observation import PodView
+from ccf_operator.domain.quorum.node_verdict import has_failed
 from ccf_operator.domain.volumes.ledgers import spare_volumes
 from ccf_operator.domain.volumes.retention import scrub_with_removals
 from ccf_operator.domain.volumes.scrub_reasons import (
@@ -28,7 +30,6 @@ from ccf_operator.domain.volumes.scrub_reasons import (
     MIN_INTERVAL,
     ScrubReason,
     is_at_rest,
-    is_recovery_near,
     is_scrubbed,
     scrub_reason,
 )
@@ -49,15 +50,15 @@ def scrub_changes(context: ReadOnlyContext, surplus: Container[str] = ()) -> Ite
     A scrubber is deleted when it finishes, or when the network needs the disks, for example for a recovery.
     """
     observation = context.observation
-    spare = [it for it in spare_volumes(context) if it.name not in surplus] if _has_settled(context.status) else []
+    spare = [it for it in spare_volumes(context) if it.name not in surplus] if _has_settled(context) else []
     to_measure = {spare_scrubber_name(volume): volume for volume in _volumes_to_measure(context)}
     working = _working_scrubbers(context, [*spare, *to_measure.values()])
     are_whole = all(map(_reads_whole_ledger, working.values()))
-    may_read = _may_read_ledgers(context)
-    wanted: list[WantedPod[Effect]] = [WantedPod(name) for name in working if may_read or name in to_measure]
+    may_continue = _may_continue(context)
+    wanted: list[WantedPod[Effect]] = [WantedPod(name) for name in working if may_continue or name in to_measure]
     if to_measure:
         wanted += (_spare_scrubber(to_measure[name]) for name in sorted(to_measure.keys() - observation.pods.keys()))
-    elif are_whole and may_read and (following := _next_scrubber(context, spare, may_be_whole=not working)):
+    elif are_whole and _may_start(context) and (following := _next_scrubber(context, spare, may_be_whole=not working)):
         wanted.append(following)
     return helper_pod_changes(observation, wanted, *_KINDS)
 
@@ -74,11 +75,33 @@ def _reads_whole_ledger(scrubber: PodView) -> bool:
     return labels.WHOLE_SCRUB in scrubber.labels or kind_of(scrubber) is Kind.SPARE_SCRUBBER
 
 
-def _may_read_ledgers(context: ReadOnlyContext) -> bool:
-    """Return whether scrubbers may use the disks. Files that a recovery skipped do not wait for an idle network."""
-    if is_at_rest(context.status) or _stays_degraded(context):
-        return True
-    return not is_recovery_near(context.status) and bool(uncompared_volumes(context.status))
+def _may_start(context: ReadOnlyContext) -> bool:
+    """Return whether a scrubber may start."""
+    return is_at_rest(context.status) or (not is_recovery_near(context.status) and _cannot_wait_for_rest(context))
+
+
+def _may_continue(context: ReadOnlyContext) -> bool:
+    """Return whether running scrubbers may keep the disks. An election can make a network degraded for a moment."""
+    if must_stop_long_reads(context.status):
+        return False
+    return context.status.phase is Phase.RUNNING or _has_only_running_nodes(context) or _cannot_wait_for_rest(context)
+
+
+def _cannot_wait_for_rest(context: ReadOnlyContext) -> bool:
+    """Return whether a recovery has skipped files, or the network may never become healthy."""
+    return bool(uncompared_volumes(context.status)) or _stays_degraded(context)
+
+
+def _has_only_running_nodes(context: ReadOnlyContext) -> bool:
+    """Return whether all nodes of an open service have joined, and none needs a replacement."""
+    status = context.status
+    if status.phase not in (Phase.RUNNING, Phase.DEGRADED):
+        return False
+    live = list(status.current_nodes())
+    if any(record.joined_at is None or has_failed(record, context.now) for record in live):
+        return False
+    voters = status.configuration.nodes if status.configuration is not None else ()
+    return {record.node_id for record in live}.issuperset(voters)
 
 
 def _next_scrubber(context: ReadOnlyContext, spare: list[VolumeRecord], may_be_whole: bool) -> WantedPod[Effect] | None:
@@ -88,7 +111,7 @@ def _next_scrubber(context: ReadOnlyContext, spare: list[VolumeRecord], may_be_w
         for scrub in _due_scrubs(context, may_be_whole)
     ]
     for volume in spare:
-        if may_be_whole and _is_spare_due(context, volume):
+        if may_be_whole and is_at_rest(context.status) and _is_spare_due(context, volume):
             last = volume.check.at.timestamp() if volume.check is not None else 0.0
             due.append(((last, volume.name), _spare_scrubber(volume)))
     return min(due, key=lambda it: it[0])[1] if due else None
@@ -152,12 +175,12 @@ def _volumes_to_measure(context: ReadOnlyContext) -> Iterator[VolumeRecord]:
             yield volume
 
 
-def _has_settled(status: NetworkStatus) -> bool:
+def _has_settled(context: ReadOnlyContext) -> bool:
     """Return whether no node is joining or leaving, so that no node is about to need a spare volume."""
-    rollout = status.rollout
-    if not is_at_rest(status) or (rollout is not None and rollout.is_progressing):
+    rollout = context.status.rollout
+    if not _has_only_running_nodes(context) or (rollout is not None and rollout.is_progressing):
         return False
-    return all(record.serves_complete_ledger and record.stop is None for record in status.current_nodes())
+    return all(record.backfill is None and record.stop is None for record in context.status.current_nodes())
 
 
 def _is_spare_due(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
@@ -193,10 +216,10 @@ def _last_check(status: NetworkStatus, scrub: ScrubVolume) -> tuple[float, str]:
 def _stays_degraded(context: ReadOnlyContext) -> bool:
     """Return whether a degraded network should be scrubbed anyway, because it has been degraded for a long time.
 
-    The network must still have a quorum, and no new node may need the disks and the CPU.
+    No new node may need the disks and the CPU.
     """
     status = context.status
-    if status.phase is not Phase.DEGRADED or status.phase_since is None or is_recovery_near(status):
+    if status.phase is not Phase.DEGRADED or status.phase_since is None:
         return False
     for record in status.current_nodes():
         pod, is_new = context.pod(record), context.now - (record.joined_at or record.planned_at) < MIN_INTERVAL

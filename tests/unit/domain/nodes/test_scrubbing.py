@@ -151,7 +151,7 @@ def test_only_one_volume_is_scrubbed_at_a_time() -> None:
 @pytest.mark.parametrize(
     "busy",
     [
-        {"phase": Phase.DEGRADED},
+        {"phase": Phase.DEGRADED, "configuration": configuration("a", "b", "lost")},
         {"attempt": attempt()},
         {"quorum": QuorumStatus(verdict=Verdict.SUSPECTED, unseen_since=START)},
     ],
@@ -166,7 +166,8 @@ def test_scrubbing_stops_when_the_network_is_degraded_recovering_or_without_quor
 def degraded(*others: NodeRecord, **fields: Any) -> NetworkStatus:
     """Return a network that has been degraded since START. The volume of `a` has an unneeded generation."""
     nodes = [record("a", serving=True, joined_at=START, generation=1), *others]
-    of = network(committed=500, nodes=nodes, **{"phase": Phase.DEGRADED, "phase_since": START, **fields})
+    state = {"phase": Phase.DEGRADED, "phase_since": START, "configuration": configuration("a", "lost")}
+    of = network(committed=500, nodes=nodes, **{**state, **fields})
     of.volumes[0].lineage = [1]
     return of
 
@@ -180,7 +181,7 @@ def degraded(*others: NodeRecord, **fields: Any) -> NetworkStatus:
         pytest.param(degraded(record("j", planned_at=at(HOUR - 60))), False, id="a joiner is new"),
         pytest.param(degraded(record("j", joined_at=at(HOUR - 60))), False, id="one has just joined"),
         pytest.param(degraded(attempt=attempt()), False, id="in a recovery"),
-        pytest.param(degraded(quorum=QuorumStatus(unseen_since=START)), False, id="without a quorum"),
+        pytest.param(degraded(quorum=QuorumStatus(verdict=Verdict.SUSPECTED)), False, id="without a quorum"),
     ],
 )
 def test_network_that_stays_degraded_is_scrubbed_without_removing_generations(of: NetworkStatus, reads: bool) -> None:
@@ -189,6 +190,12 @@ def test_network_that_stays_degraded_is_scrubbed_without_removing_generations(of
     assert changes(of, scrubber(created_at=at(HOUR)), after=HOUR) == (
         [] if reads else [DeletePod(SCRUB, f"uid-{SCRUB}")]
     )
+
+
+def test_scrub_of_a_degraded_network_outlasts_an_election_but_does_not_start_in_one() -> None:
+    of = degraded(quorum=QuorumStatus(verdict=Verdict.DEGRADED, unseen_since=at(HOUR)))
+    assert changes(of, scrubber(created_at=at(HOUR)), after=HOUR) == []
+    assert changes(of, after=HOUR) == []
 
 
 def test_ledger_growth_alone_does_not_trigger_a_scrub_in_a_degraded_network() -> None:

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.api.service_status import QuorumStatus
+from ccf_operator.api.service_status import QuorumStatus, Verdict
 from ccf_operator.api.status import Condition, NetworkStatus, Phase
 from ccf_operator.api.volume_status import ScrubFailure, StagedDiskSpace
 from ccf_operator.contract.scrub_report import dump_report
@@ -93,8 +93,8 @@ def test_spare_volume_is_not_scrubbed_while_another_pod_mounts_it() -> None:
         pytest.param({"nodes": [*NODES, record("j", volume="v-s", generation=1)]}, "", id="a node is planned there"),
         pytest.param({"nodes": [*NODES, record("j")]}, "", id="one is joining elsewhere"),
         pytest.param({"attempt": attempt()}, "", id="an attempt begins"),
-        pytest.param({"quorum": QuorumStatus(unseen_since=at(HOUR))}, "", id="one may begin"),
-        pytest.param({"phase": Phase.DEGRADED, "phase_since": at(0)}, "", id="a node is missing"),
+        pytest.param({"quorum": QuorumStatus(verdict=Verdict.SUSPECTED)}, "", id="one may begin"),
+        pytest.param({"phase": Phase.DEGRADED, "nodes": NODES[:1]}, "", id="a node is missing"),
         pytest.param({}, "v-s", id="its claim is deleted"),
     ],
 )

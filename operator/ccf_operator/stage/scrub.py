@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
-from ccf_operator.ccf.ledger.snapshots import complete_snapshots, unfinished_snapshots
+from ccf_operator.ccf.ledger.snapshots import SnapshotFile, complete_snapshots, unfinished_snapshots
 from ccf_operator.ccf.ledger.survey import Survey
 from ccf_operator.contract.layout import HISTORY, LEDGER, SNAPSHOTS, VERIFIED
 from ccf_operator.contract.layout import generation as directory_name
@@ -25,6 +25,7 @@ from ccf_operator.stage.durable_files import create_file
 from ccf_operator.stage.fetch_snapshot import SnapshotFetcher
 from ccf_operator.stage.generations import generation_numbers, recorded_lineage
 from ccf_operator.stage.history import is_readable_and_proven, ledger_directories, snapshot_directories
+from ccf_operator.stage.kept_snapshot import delete_snapshot, keep_snapshot
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.room import has_free_inodes
 from ccf_operator.stage.surveying import survey_on_volume, survey_whole
@@ -94,24 +95,31 @@ def scrub(volume: Path, writable: Path, order: ScrubOrder, say: Say) -> ScrubRep
     with suppress(OSError):  # a failure only makes a recovery slower
         write_verified(writable / VERIFIED, ledger.survey.verified)
 
-    newest_proven = _newest_proven_snapshot(snapshot_directories(volume, lineage), ledger.survey, say)
-    if ledger.damage is None:
-        own_snapshots = writable / directory_name(order.generation) / SNAPSHOTS
-        fetcher = SnapshotFetcher(order.snapshot_sources, own_snapshots, say)
-        fetched = fetcher.newest_proven(ledger.survey, newest_proven or 0)
-        if fetched is not None:
-            newest_proven = fetched.seqno
-
+    newest_proven = _secure_newest_snapshot(volume, writable, order, lineage, ledger, say)
     _delete_obsolete_files(writable, order, lineage, ledger, newest_proven, say)
     return _report(volume, order, lineage, ledger, newest_proven, say)
 
 
-def _newest_proven_snapshot(directories: Sequence[Path], survey: Survey, say: Say) -> int | None:
-    """Return the seqno of the newest snapshot that the surveyed ledger verifies, or None."""
-    for snapshot in complete_snapshots(directories):
-        if is_readable_and_proven(snapshot, survey, say):
-            return snapshot.seqno
-    return None
+def _secure_newest_snapshot(
+    volume: Path, writable: Path, order: ScrubOrder, lineage: Sequence[int], ledger: _CheckedLedger, say: Say
+) -> int | None:
+    """Find or fetch the newest snapshot that the ledger verifies, protect it from the node, and return its seqno."""
+    own_directory = Path(directory_name(order.generation), SNAPSHOTS)
+    newest = _newest_proven_snapshot(snapshot_directories(volume, lineage), ledger.survey, say)
+    # No node deletes from an earlier generation. This precedes the download, during which the node could delete it.
+    if newest is not None and newest.path.is_relative_to(volume / own_directory):
+        keep_snapshot(writable / own_directory, newest, say)
+    if ledger.damage is None:
+        fetcher = SnapshotFetcher(order.snapshot_sources, writable / own_directory, say)
+        if (fetched := fetcher.newest_proven(ledger.survey, newest.seqno if newest is not None else 0)) is not None:
+            keep_snapshot(writable / own_directory, fetched, say)
+            newest = fetched
+    return newest.seqno if newest is not None else None
+
+
+def _newest_proven_snapshot(directories: Sequence[Path], survey: Survey, say: Say) -> SnapshotFile | None:
+    """Return the newest snapshot that the surveyed ledger verifies, or None."""
+    return next((it for it in complete_snapshots(directories) if is_readable_and_proven(it, survey, say)), None)
 
 
 def _delete_obsolete_files(
@@ -182,7 +190,7 @@ def _remove_old_snapshots(
     for path in [*expired, *abandoned]:
         say("removing", snapshot=path.name)
         try:
-            path.unlink(missing_ok=True)
+            delete_snapshot(path)
         except OSError as error:
             say("not-removed", snapshot=path.name, error=str(error))
 
@@ -207,12 +215,13 @@ def _report(
     say: Say,
 ) -> ScrubReport:
     """Describe the ledger, and what is on the volume after the deletions."""
-    remaining = complete_snapshots(snapshot_directories(volume, lineage))
+    listed = complete_snapshots(snapshot_directories(volume, lineage))
     proven_seqnos = {
         snapshot.seqno
-        for snapshot in remaining
+        for snapshot in listed
         if snapshot.seqno == newest_proven or is_readable_and_proven(snapshot, ledger.survey, say)
     }
+    remaining = _sizes_of_remaining(listed)
     unproven_seqnos = {snapshot.seqno for snapshot in remaining} - proven_seqnos
     disk = shutil.disk_usage(volume)
     return ScrubReport(
@@ -221,7 +230,7 @@ def _report(
         damage=ledger.damage,
         snapshots=len(remaining),
         newest_snapshot=newest_proven,
-        snapshot_bytes=remaining[0].path.stat().st_size if remaining else None,
+        snapshot_bytes=next(iter(remaining.values()), None),
         ledger_bytes=ledger.size,
         free_bytes=disk.free if has_free_inodes(volume) else 0,
         size_bytes=disk.total,
@@ -232,6 +241,15 @@ def _report(
     )
 
 
+def _sizes_of_remaining(snapshots: Iterable[SnapshotFile]) -> dict[SnapshotFile, int]:
+    """Return the size of each snapshot that the node has not deleted since it was listed."""
+    sizes = {}
+    for snapshot in snapshots:
+        with suppress(FileNotFoundError):
+            sizes[snapshot] = snapshot.path.stat().st_size
+    return sizes
+
+
 def removed_generations(volume: Path) -> tuple[int, ...]:
     """Return the generations that scrubbers emptied or started to empty, oldest first. Raises OSError."""
     return tuple(it for it in sorted(generation_numbers(volume)) if (volume / directory_name(it) / REMOVED).exists())
@@ -240,7 +258,7 @@ def removed_generations(volume: Path) -> tuple[int, ...]:
 def _earlier_with_snapshots(volume: Path, lineage: Sequence[int]) -> tuple[int, ...]:
     """Return the earlier generations outside the lineage that hold complete or incomplete snapshots."""
     earlier = (it for it in sorted(generation_numbers(volume)) if it < lineage[-1] and it not in lineage)
-    holding = [it for it in earlier if any((volume / directory_name(it) / SNAPSHOTS).glob("*snapshot_*"))]
+    holding = [it for it in earlier if any((volume / directory_name(it) / SNAPSHOTS).rglob("*snapshot_*"))]
     return tuple(holding[:NAMED_GENERATIONS])
 
 

@@ -16,6 +16,7 @@ from ccf_operator.contract.scrub_report import ScrubReport, dump_report, parse_r
 from ccf_operator.contract.stage_report import ExitCode
 from ccf_operator.model.txid import TxID
 from ccf_operator.stage.__main__ import main
+from ccf_operator.stage.kept_snapshot import keep_snapshot
 from ccf_operator.stage.scrub import ScrubOrder, scrub
 from ccf_operator.stage.staging import stage
 from simulator.ledger_file import LedgerFile
@@ -45,7 +46,7 @@ def test_intact_ledger_is_verified_up_to_its_last_committed_file(volume: Path) -
     assert (found.up_to, found.damage, found.snapshots, found.newest_snapshot) == (TxID(2, 167), None, 2, 42)
     assert found.snapshot_bytes == next(volume.glob("gen-0/snapshots/snapshot_167_*")).stat().st_size
     assert 0 < found.free_bytes < found.size_bytes
-    assert fingerprints(volume / "gen-0") == before
+    assert fingerprints(volume / "gen-0").items() >= before.items()
 
 
 def test_report_lists_proven_and_unproven_snapshots(volume: Path) -> None:
@@ -85,7 +86,7 @@ def test_pruning_removes_old_snapshots_and_keeps_the_newest_proven_snapshot(volu
     snapshots = volume / "gen-0" / "snapshots"
     (snapshots / "snapshot_13_20.committed").write_bytes(b"")
     found = scrub(volume, volume, ScrubOrder(0, keep_snapshots=1), silent)
-    assert names(snapshots) == {"snapshot_42_45.committed", "snapshot_167_174.committed"}
+    assert names(snapshots) == {"snapshot_42_45.committed", "snapshot_167_174.committed", "kept"}
     assert found.snapshots == 2
 
 
@@ -130,6 +131,7 @@ def test_unfinished_snapshot_is_removed_once_a_later_snapshot_is_proven(volume: 
         (snapshots / name).write_bytes(b"x")
     scrub(volume, volume, ScrubOrder(0, keep_snapshots=2), silent)
     assert {name for name in names(snapshots) if not name.endswith(".committed")} == {
+        "kept",
         "snapshot_36_43",
         "snapshot_170_176",
     }
@@ -300,6 +302,7 @@ def test_pruning_a_generation_before_the_lineage_removes_only_snapshots(
     for path in (tmp_path / "gen-2" / "ledger").glob(lost):
         path.unlink()
     untouched = (needed, old / "ledger", own)
+    keep_snapshot(own, complete_snapshots([own])[-1], silent)
     before = [fingerprints(it) for it in untouched]
     found = run_scrub_command(tmp_path, 2, "--keep-snapshots", str(keep), "--whole", "--prune", "1")
     assert {int(name.split("_")[1]) for name in names(old / "snapshots")} == left

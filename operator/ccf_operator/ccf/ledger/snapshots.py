@@ -18,6 +18,12 @@ from ccf_operator.inputs.limits import SNAPSHOT_RECEIPT
 lazy from ccf_operator.ccf.ledger.receipts import BadReceipt, is_json, verify_receipt
 lazy from ccf_operator.ccf.ledger.survey import Survey
 
+KEPT = "kept"
+"""The subdirectory of a snapshot directory from which CCF deletes nothing. CCF does not read it either.
+
+It must be inside that directory, because a hard link works only within one mount.
+"""
+
 _UNFINISHED = re.compile(r"\.?snapshot_\d+_(?P<evidence>\d+)(\.committed\.part)?")
 _HEADER = 8
 _PIECE = 1 << 20
@@ -40,9 +46,17 @@ def snapshot_file(path: Path) -> SnapshotFile | None:
 
 
 def complete_snapshots(directories: Iterable[Path]) -> list[SnapshotFile]:
-    """Return the complete snapshots in these directories, newest first, skipping missing ones. Raises OSError."""
-    found = (snapshot_file(path) for path in _files(directories))
+    """Return the complete snapshots in these directories, newest first, skipping missing ones. Raises OSError.
+
+    A running node can delete a listed snapshot at any time, unless it is in `KEPT`.
+    """
+    found = (snapshot_file(path) for directory in directories for path in _files_with_kept(directory))
     return sorted((one for one in found if one is not None), key=lambda one: one.seqno, reverse=True)
+
+
+def _files_with_kept(directory: Path) -> Iterable[Path]:
+    """List each name once, with the path that the node does not delete if there is one."""
+    return {path.name: path for path in _files([directory, directory / KEPT])}.values()
 
 
 def unfinished_snapshots(directories: Iterable[Path], before: int) -> list[Path]:

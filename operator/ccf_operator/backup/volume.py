@@ -21,7 +21,7 @@ from obstore.store import LocalStore
 
 from ccf_operator.backup.store_client import Listed, StoreClient
 from ccf_operator.backup.store_errors import StoreFailed, volume_failure
-from ccf_operator.runtime.disk_sync import sync_directory
+from ccf_operator.runtime.disk_sync import sync_directory, write_and_pace
 
 _NO_DIRECTORY_SYNC = frozenset({errno.EINVAL, errno.EOPNOTSUPP, errno.ENOSYS})
 """The errors of file systems that cannot sync a directory. A network share's server changes directories immediately."""
@@ -77,13 +77,12 @@ class _VolumeUploader:
             if not target.parent.is_dir():
                 target.parent.mkdir(exist_ok=True)
                 _sync_directory(self._directory)
-            file = temporary.open("xb")
+            file = temporary.open("xb", buffering=0)
         try:
             for piece in pieces:  # An error here comes from the ledger's volume.
                 with _volume_errors(path):
-                    file.write(piece)
+                    write_and_pace(file.fileno(), piece)
             with _volume_errors(path):
-                file.flush()
                 os.fsync(file.fileno())
                 file.close()  # An SMB share does not rename an open file.
                 stored = _rename(temporary, target, exclusive)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 import sys
-from collections.abc import Iterator
+from collections.abc import Buffer, Iterator
 from contextlib import suppress
 from itertools import islice
 from pathlib import Path
@@ -14,6 +14,26 @@ lazy import fcntl
 
 MANY_FILES = 500
 """The number of files above which one flush of their file system replaces a flush of each file."""
+
+MAX_UNSYNCED = 8 << 20
+"""The most bytes of a file that `write_and_pace` leaves in memory only."""
+
+
+def write_and_pace(descriptor: int, content: Buffer) -> int:
+    """Write all of `content`, and return its size. The caller must flush the end of the file. Raises OSError.
+
+    Pages that are not on disk count toward a container's memory limit, and a slow disk can let them exceed it. This
+    function therefore flushes the file whenever the position reaches a multiple of `MAX_UNSYNCED`.
+    """
+    rest = memoryview(content).cast("B")
+    size = len(rest)
+    while rest:
+        until_flush = MAX_UNSYNCED - os.lseek(descriptor, 0, os.SEEK_CUR) % MAX_UNSYNCED
+        written = os.write(descriptor, rest[:until_flush])
+        if written == until_flush:
+            os.fsync(descriptor)
+        rest = rest[written:]
+    return size
 
 
 def sync_directory(path: Path) -> None:

@@ -11,7 +11,7 @@ from collections.abc import Buffer, Callable, Iterable, Iterator
 from pathlib import Path
 from typing import Protocol
 
-from ccf_operator.runtime.disk_sync import sync_directory
+from ccf_operator.runtime.disk_sync import sync_directory, write_and_pace
 
 PIECE = 1 << 20
 """The number of bytes to copy at a time."""
@@ -83,7 +83,7 @@ def write_pieces(pieces: Iterable[Buffer], target: Path) -> int:
 def _write_pieces(descriptor: int, pieces: Iterable[Buffer], progress: Callable[[int], None]) -> int:
     written = 0
     for piece in pieces:
-        written += _write(descriptor, piece)
+        written += write_and_pace(descriptor, piece)
         progress(written)
     return written
 
@@ -103,12 +103,3 @@ def link_file(source: Path | str, target: Path | str, otherwise: Callable[[Path,
 
 def _create(path: Path) -> int:
     return os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)  # O_EXCL also refuses a symbolic link.
-
-
-def _write(descriptor: int, content: Buffer) -> int:
-    """Write all of `content` and return its size in bytes."""
-    view = memoryview(content)
-    size = view.nbytes
-    while view:
-        view = view[os.write(descriptor, view) :]
-    return size

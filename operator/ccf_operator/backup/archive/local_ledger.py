@@ -21,7 +21,7 @@ from ccf_operator.ccf.ledger.lineage import Lineage
 from ccf_operator.ccf.ledger.survey import survey_entries, survey_lineage
 from ccf_operator.ccf.ledger.unfinished import FILE_HEADER, clean_copy
 from ccf_operator.contract.layout import VERIFIED
-from ccf_operator.runtime.disk_sync import sync_directory, sync_file
+from ccf_operator.runtime.disk_sync import sync_directory, sync_file, write_and_pace
 from ccf_operator.runtime.json_log import Say
 from ccf_operator.stage.checkpoint_file import read_verified, write_verified
 from ccf_operator.stage.durable_files import write_pieces
@@ -89,10 +89,10 @@ class LocalLedger:
             if not ends_chunk and end < len(content):
                 continue
             self._open_path.touch(mode=0o600)
-            with self._open_path.open("r+b") as file:
-                file.write(bytes(FILE_HEADER))
+            with self._open_path.open("r+b", buffering=0) as file:
+                write_and_pace(file.fileno(), bytes(FILE_HEADER))
                 file.seek(self._open_size)
-                self._open_size += file.write(memoryview(content)[start:end])
+                self._open_size += write_and_pace(file.fileno(), memoryview(content)[start:end])
             start = end
             if ends_chunk:
                 self._close_chunk(seqno)

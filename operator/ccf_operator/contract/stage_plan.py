@@ -115,6 +115,22 @@ class HistoryPlan:
 
 
 @dataclass(frozen=True)
+class RecoveredLedger:
+    """Describes to a joiner of a recovery the ledger that its volume already has.
+
+    The generations in `lineage` hold a ledger of `service`. The winner recovered that service up to `until`.
+    """
+
+    lineage: tuple[_Number, ...]
+    service: str
+    until: TxIDText
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the ledger as it appears in the plan."""
+        return {"lineage": list(self.lineage), "service": self.service, "until": str(self.until)}
+
+
+@dataclass(frozen=True)
 class StagePlan:
     """The plan for one node: which generation it reserves, and which generations it recovers from.
 
@@ -152,6 +168,8 @@ class StagePlan:
     """
     synchronous: bool = False
     """Whether to make the writes to the generation's ledger synchronous."""
+    recovered: RecoveredLedger | None = None
+    """It is set for a joiner of a recovery whose volume holds a ledger of the service that is being recovered."""
 
     @property
     def recovers(self) -> bool:
@@ -184,7 +202,9 @@ def dump_plan(plan: StagePlan) -> str:
     history = {"history": plan.history.to_json()} if plan.history is not None else {}
     size = {"leastLedgerBytes": plan.least_ledger_bytes} if plan.least_ledger_bytes is not None else {}
     sync = {"synchronous": True} if plan.synchronous else {}
-    return json.dumps({**plan.recorded, "version": STAGE_PLAN.version, **history, **size, **sync}, indent=2) + "\n"
+    recovered = {"recovered": plan.recovered.to_json()} if plan.recovered is not None else {}
+    document = {**plan.recorded, "version": STAGE_PLAN.version, **history, **size, **sync, **recovered}
+    return json.dumps(document, indent=2) + "\n"
 
 
 def parse_plan(text: str) -> StagePlan:
@@ -209,7 +229,11 @@ def _check_generations(plan: StagePlan) -> None:
         raise BadPlan("The command Recover requires a lineage.")
     if not plan.recovers and plan.lineage:
         raise BadPlan(f"The command {plan.command} does not allow a lineage.")
-    lineages = {"lineage": plan.lineage, "history.lineage": plan.history.lineage if plan.history else ()}
+    lineages = {
+        "lineage": plan.lineage,
+        "history.lineage": plan.history.lineage if plan.history else (),
+        "recovered.lineage": plan.recovered.lineage if plan.recovered else (),
+    }
     for name, lineage in lineages.items():
         if list(lineage) != sorted({*lineage}) or any(old >= plan.generation for old in lineage):
             raise BadPlan(f"The {name} {list(lineage)} must be ascending and below generation {plan.generation}.")

@@ -73,6 +73,7 @@ def stage_plan(order: NodeOrder) -> StagePlan:
         configuration=order.configuration,
         least_ledger_bytes=record.least_ledger_bytes,
         synchronous=order.is_synchronous,
+        recovered=order.recovered,
         former=tuple(place for node in order.former for place in _former(node)),
         history=_history(order, record.history) if record.history is not None else None,
     )

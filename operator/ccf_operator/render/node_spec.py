@@ -11,9 +11,11 @@ from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.releases import ASSUMED
 from ccf_operator.ccf.versions.settings import version_problem
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
+from ccf_operator.contract.stage_plan import RecoveredLedger
 from ccf_operator.domain.default_durability import EffectiveSpec
 from ccf_operator.domain.membership.ledger_history import file_sources, may_fetch_snapshot
 from ccf_operator.domain.observation import SpecReferences
+from ccf_operator.domain.recovery.joiner_ledgers import recovered_ledger
 from ccf_operator.domain.spec_digests import spec_of_node
 from ccf_operator.model import names
 from ccf_operator.model.names import NetworkRef
@@ -67,6 +69,8 @@ class NodeOrder:
 
     The node through which this node joins is last, because it is the busiest.
     """
+    recovered: RecoveredLedger | None = None
+    """For a joiner of a recovery, the ledger on its volume that it can copy entries from."""
 
     ccf_version: CCFVersion | None = None
     """The CCF version in the node's image, or None if it is unknown."""
@@ -204,6 +208,7 @@ def _for_joiner(common: NodeOrder, status: NetworkStatus, wanted_nodes: int) -> 
         snapshot_sources=tuple(map(_file_server_address, sources)) if may_fetch_snapshot(status, record) else (),
         chunk_sources=tuple(map(_file_server_address, with_chunks)),
         fills_vacancy=healthy < wanted_nodes,
+        recovered=recovered_ledger(status, record),
     )
 
 

@@ -1,6 +1,6 @@
-"""Decides which of the committed files on its own volume a joiner can reuse (rule 17).
+"""Decides which part of the ledger on its own volume a joiner can reuse (rules 11 and 17).
 
-A joiner never reuses uncommitted entries, so they are no reason to reject the files before them.
+A joiner's history has only committed files, so uncommitted entries are no reason to reject the files before them.
 """
 
 from __future__ import annotations
@@ -49,3 +49,14 @@ def judge_reuse(
     if ends_in_winners_view and committed.seqno <= until.seqno:
         return Reuse(Match.PROVEN, up_to)
     return Reuse(Match.UNCONFIRMED, up_to)
+
+
+def last_shared_signature(*, service: str | None, signed: TxID | None, planned_service: str, until: TxID) -> int:
+    """Return the seqno of the last signature that a ledger is proven to share with the recovered one, or 0.
+
+    The ledger belongs to `service`, and is verified up to the signature `signed`. A recovery ended the ledger of
+    `planned_service` at the signature `until`. One primary wrote both ledgers only if these have the same view.
+    """
+    if service != planned_service or signed is None or signed.view != until.view:
+        return 0
+    return min(signed.seqno, until.seqno)

@@ -41,6 +41,7 @@ lazy from ccf_operator.stage.comparison import deferrable_files, is_recent_copy_
 lazy from ccf_operator.stage.failed_tries import remove_failed_tries
 lazy from ccf_operator.stage.joining import NoSnapshot, Receive, lay_out_history, receive_snapshot
 lazy from ccf_operator.stage.later_services import possible_openings
+lazy from ccf_operator.stage.recovered_entries import copy_recovered_entries, remove_earlier_copies
 lazy from ccf_operator.stage.surveying import report_survey, survey_on_volume, survey_with_comparison_deadline
 lazy from ccf_operator.stage.synchronous_writes import enable_synchronous_writes
 
@@ -109,12 +110,17 @@ def _start_or_join(
 ) -> Report:
     snapshot = None
     first = record_files(volume, plan) if plan.attempt is None else None  # A losing candidate may still be stopping.
+    if plan.recovered is not None:
+        remove_earlier_copies(volume, plan.recovered, say)
     if plan.history is not None:
         snapshot = receive_snapshot(directory, plan, say, reading, receive)
         snapshot = snapshot or lay_out_history(volume, directory, plan.history, say, reading, receive)
     if first is not None:
         require_no_active_writers(volume, plan, first)
-    return Report(Outcome.STAGED, plan.generation, snapshot=snapshot, room=require_room_for_ledger(directory, plan))
+    room = require_room_for_ledger(directory, plan)  # The copies are part of the ledger that needs this room.
+    if plan.recovered is not None and plan.synchronous:
+        copy_recovered_entries(directory, plan.recovered, snapshot or 0, say, reading)
+    return Report(Outcome.STAGED, plan.generation, snapshot=snapshot, room=room)
 
 
 def _sync_inherited_files(volume: Path, plan: StagePlan, report: Report) -> Report:

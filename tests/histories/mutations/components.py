@@ -219,6 +219,24 @@ MUTATIONS = (
         UnitTest("unit.stage.test_backfill", "test_joiner_skips_a_damaged_snapshot"),
     ),
     Mutation(
+        11,
+        "a joiner copies entries that the winner lacks",
+        "stage.reuse.last_shared_signature",
+        lambda *, signed, **_others: signed.seqno,
+        UnitTest("unit.stage.test_recovered_entries", "test_entries_that_the_winner_lacks_are_not_copied"),
+    ),
+    Mutation(
+        11,
+        "a joiner copies entries of another view",
+        "stage.reuse.last_shared_signature",
+        lambda *, signed, until, **_others: min(signed.seqno, until.seqno),
+        UnitTest(
+            "unit.stage.test_recovered_entries",
+            "test_ledger_that_may_be_of_another_branch_is_not_copied",
+            {"other": {"until": "3.183"}},
+        ),
+    ),
+    Mutation(
         17,
         "a joiner reuses committed files that an approved loss dropped",
         "stage.reuse.judge_reuse",

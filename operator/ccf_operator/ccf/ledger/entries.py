@@ -44,8 +44,8 @@ _FIXED_BODY = GCM_HEADER.size + _U64.size
 _PUBLIC = ENTRY_HEADER + _FIXED_BODY
 """The offset of the public domain in an entry."""
 _VIEW_BITS = 0x7FFFFFFF
-_ENDS_CHUNK = 0x01
-"""CCF's entry flag FORCE_LEDGER_CHUNK_AFTER."""
+_ENDS_CHUNK, _BEGINS_CHUNK = 0x01, 0x02
+"""CCF's entry flags FORCE_LEDGER_CHUNK_AFTER and FORCE_LEDGER_CHUNK_BEFORE."""
 _DIGEST = 32
 # Entry types with (claims digest, commit evidence digest).
 _TYPES = {0: (False, False), 2: (True, False), 3: (False, True), 4: (True, True)}
@@ -149,6 +149,7 @@ class EntryEnd(NamedTuple):
     offset: int
     is_signature: bool
     ends_chunk: bool
+    begins_chunk: bool
 
 
 def entry_ends(file: BinaryIO, offset: int) -> Iterator[EntryEnd]:
@@ -163,7 +164,8 @@ def entry_ends(file: BinaryIO, offset: int) -> Iterator[EntryEnd]:
         if version != LEDGER_ENTRY or seqno != public_seqno or kind not in _TYPES or offset > end:
             return
         is_signature = _SIGNATURE_TABLE.match(start, _PUBLIC + _SHORTEST[kind]) is not None
-        yield EntryEnd(TxID(view & _VIEW_BITS, seqno), offset, is_signature, bool(start[1] & _ENDS_CHUNK))
+        ends_chunk, begins_chunk = bool(start[1] & _ENDS_CHUNK), bool(start[1] & _BEGINS_CHUNK)
+        yield EntryEnd(TxID(view & _VIEW_BITS, seqno), offset, is_signature, ends_chunk, begins_chunk)
 
 
 def is_marked_complete(file: BinaryIO) -> bool:

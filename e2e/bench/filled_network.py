@@ -63,12 +63,12 @@ def snapshot_interval(size: int) -> int:
 
 @contextmanager
 def new_network(environment: Environment) -> Iterator[Network]:
-    """Yield a network that is not created yet, in a temporary namespace. Synchronous would take long to fill."""
+    """Yield a network that is not created yet, in a temporary namespace. It has the default durability."""
     setting = environment.in_namespace(f"bench-ledger-{secrets.token_hex(2)}")
     setting.faults.recycle_volumes()
     setting.kubectl.run("create", "namespace", setting.kubectl.namespace)
     try:
-        yield Network(setting, spec={"storage": {"durability": "Periodic"}})
+        yield Network(setting)
     finally:
         remove(environment, setting.kubectl)
 

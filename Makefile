@@ -187,9 +187,11 @@ bench: $(STAMP) ## Compare the recovery time of the operator, of member agents a
 bench-ledger: $(STAMP) ## Compare the recovery of a long ledger with snapshots, without them, and of an empty ledger. SIZE=1GB (default 100MB) RUNS=3
 	$(BIN)/python -m e2e.bench.long_ledger $(if $(SIZE),--size $(SIZE)) $(if $(RUNS),--runs $(RUNS))
 
-bench-client-outage: $(STAMP) ## Measure what the example client sees in rollouts, drains, crashes, hangs, power cuts and with a silent webhook. RUNS=3 EVENTS="drain majority-crash" WAIT=2m DELAY=200ms DISKS=zonal SMALL_HOSTS=1 EARLIER_OPERATOR=DIRECTORY
+bench-client-outage: $(STAMP) ## Measure what the example client sees in rollouts, drains, crashes, hangs, power cuts and with a silent webhook. RUNS=3 NETWORKS="empty in-use young" WRITES=200 RATE=50 BYTES=500 TAIL=8700 SIZE=1GB STATE=300MB EVENTS="drain majority-crash" WAIT=2m DELAY=200ms DISKS=zonal SMALL_HOSTS=1 EARLIER_OPERATOR=DIRECTORY
 	$(BIN)/python -m e2e.bench.client_outage $(if $(RUNS),--runs $(RUNS)) $(if $(WAIT),--wait $(WAIT)) $(if $(EVENTS),--events $(EVENTS)) \
-		$(if $(DELAY),--delay $(DELAY)) $(if $(DISKS),--disks $(DISKS)) $(if $(SMALL_HOSTS),--small-hosts)
+		$(if $(DELAY),--delay $(DELAY)) $(if $(DISKS),--disks $(DISKS)) $(if $(SMALL_HOSTS),--small-hosts) \
+		$(if $(NETWORKS),--networks $(NETWORKS)) $(if $(WRITES),--writes $(WRITES)) $(if $(RATE),--rate $(RATE)) \
+		$(if $(BYTES),--bytes $(BYTES)) $(if $(TAIL),--tail $(TAIL)) $(if $(SIZE),--size $(SIZE)) $(if $(STATE),--state $(STATE))
 
 bench-reader: $(STAMP) ## Compare the ledger reader with PyPI's ccf 7 and with the checkout in EARLIER_OPERATOR. Needs no cluster
 	PYTHONPATH=operator:tests $(BIN)/python -m integration.reader_speed

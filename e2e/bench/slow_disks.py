@@ -18,13 +18,28 @@ def slow_disks(faults: Faults, writes: int) -> Iterator[None]:
     faults.ext4_volumes()  # The first call creates the disks.
     try:
         faults.power_off("all")
-        faults.power_on("all", disk_speed=BYTES_PER_SECOND)
-        limit_writes(writes)
+        boot_with_limits(faults, writes)
         yield
     finally:
         faults.power_off("all")
         faults.power_on("all")
         faults.recycle_volumes()
+
+
+def boot_with_limits(faults: Faults, writes: int, host: str = "all") -> None:
+    """Start one Kubernetes node, or all, after a power cut within `slow_disks`."""
+    faults.power_on(host, disk_speed=BYTES_PER_SECOND)
+    limit_writes(writes)
+
+
+@contextmanager
+def without_write_limit(writes: int) -> Iterator[None]:
+    """Lift the limit of `writes` requests a second during the block, within `slow_disks`."""
+    limit_writes(_UNLIMITED)
+    try:
+        yield
+    finally:
+        limit_writes(writes)
 
 
 def limit_writes(per_second: int, *, except_on: str | None = None) -> None:

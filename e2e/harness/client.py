@@ -151,8 +151,8 @@ def status_code(interface: NodeInterface, method: str, path: str) -> int:
     return _with_journal(interface, lambda journal: journal.ask(method, path)).status_code
 
 
-def lengthen_ledger(interface: NodeInterface, entries: int, size: int) -> None:
-    """Write entries of `size` bytes concurrently. They reuse a few keys, so that the state stays small.
+def lengthen_ledger(interface: NodeInterface, entries: int, size: int, *, grows_state: bool = False) -> None:
+    """Write entries of `size` bytes concurrently. Without `grows_state`, they reuse a few keys.
 
     This does not wait for the commit. To wait, commit another entry afterwards. Raises aiohttp.ClientError.
     """
@@ -160,7 +160,8 @@ def lengthen_ledger(interface: NodeInterface, entries: int, size: int) -> None:
 
     async def write_sequentially(http: aiohttp.ClientSession) -> None:
         for number in left:
-            entry = {"key": f"long-{number % KEYS}", "value": f"{number:x}".zfill(size)}
+            key = f"state-{number}" if grows_state else f"long-{number % KEYS}"
+            entry = {"key": key, "value": f"{number:x}".zfill(size)}
             while not await is_accepted(http, entry):  # noqa: ASYNC110
                 await asyncio.sleep(0.05)
 

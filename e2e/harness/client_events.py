@@ -16,7 +16,7 @@ def roll_out(network: Network) -> Notes:
     old = set(network.trusted())
     network.spec["env"] = [{"name": "ROLLOUT", "value": str(time.time())}]
     network.kubectl.apply(network.manifest())
-    _wait_until_replaced(network, old)
+    wait_until_replaced(network, old)
     return {}
 
 
@@ -25,7 +25,7 @@ def drain_primary(network: Network) -> Notes:
     host = network.machine_of(primary)
     try:
         network.kubectl.run("drain", host, "--ignore-daemonsets", "--delete-emptydir-data", timeout=300)
-        _wait_until_replaced(network, {primary})
+        wait_until_replaced(network, {primary})
     finally:
         network.kubectl.run("uncordon", host)
     return {}
@@ -34,7 +34,14 @@ def drain_primary(network: Network) -> Notes:
 def crash_primary(network: Network) -> Notes:
     primary = network.primary()
     network.kill(primary)
-    _wait_until_replaced(network, {primary})
+    wait_until_replaced(network, {primary})
+    return {}
+
+
+def crash_backup(network: Network) -> Notes:
+    backup = network.backups()[0]
+    network.kill(backup)
+    wait_until_replaced(network, {backup})
     return {}
 
 
@@ -67,10 +74,15 @@ def crash_with_hang(network: Network) -> Notes:
     return _recover(network, fault)
 
 
-def cut_power(network: Network) -> Notes:
+def cut_power(network: Network, boot: Callable[[], None] | None = None) -> Notes:
+    """`boot` starts the Kubernetes nodes again, if they need limits."""
+
     def fault() -> None:
         network.setting.faults.power_off("all")
-        network.setting.faults.power_on("all")
+        if boot is None:
+            network.setting.faults.power_on("all")
+        else:
+            boot()
 
     return _recover(network, fault)
 
@@ -85,7 +97,7 @@ def _hang(network: Network, node: str) -> Notes:
     # This outlasts the client's timeout. An earlier kill would end the requests that wait for the node.
     throughout(f"{node} gets no traffic", lambda: node not in network.endpoints(), during=10)
     network.kill(node)
-    _wait_until_replaced(network, {node})
+    wait_until_replaced(network, {node})
     return notes
 
 
@@ -96,7 +108,7 @@ def _recover(network: Network, fault: Callable[[], None]) -> Notes:
     return {}
 
 
-def _wait_until_replaced(network: Network, old: set[str]) -> None:
+def wait_until_replaced(network: Network, old: set[str]) -> None:
     def is_replaced(status: dict[str, Any]) -> bool:
         serving = {record["name"] for record in status["nodes"] if record.get("serving")}
         return is_settled(status) and len(serving) == network.nodes and not serving & old

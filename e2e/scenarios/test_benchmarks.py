@@ -54,14 +54,18 @@ def test_bench_compares_the_operator_the_script_and_the_agents(environment, monk
     )
 
 
+@pytest.mark.usefixtures("_disk_limits")
 def test_bench_client_outage_reports_the_steps_of_a_majority_crash_and_the_growth(environment, monkeypatch):
     monkeypatch.setattr("e2e.bench.earlier_operator.EARLIER", None)
-    options = client_outage.parse_options(["--runs=1", "--events=majority-crash", "--delay=200ms"])
+    options = client_outage.parse_options(
+        ["--runs=1", "--events=majority-crash", "--delay=200ms", "--networks=young", "--tail=500"]
+    )
     steps = ("crash proven", "winner chosen", "joiners caught up", "members accept", "service open", "client commits")
 
     assert_reports(
         client_outage.measure(environment, options),
         rf"the ledger grows by {POSITIVE} bytes a second",
+        rf"{POSITIVE} entries after the snapshot",
         rf"new connections: longest gap {NUMBER} s",
         rf"kept connections: longest gap {NUMBER} s",
         "steps: " + ", ".join(rf"{step} -?{NUMBER} s" for step in steps),

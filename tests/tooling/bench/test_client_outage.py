@@ -1,6 +1,5 @@
 """The client benchmark compares the current operator with an earlier one."""
 
-from argparse import Namespace
 from contextlib import contextmanager
 
 import pytest
@@ -35,7 +34,7 @@ class Cluster:
         yield f"{title} on {self.installed}"
 
     def measure(self, runs: int) -> list[str]:
-        return list(client_outage.measure(None, Namespace(runs=runs, disks="local")))
+        return list(client_outage.measure(None, client_outage.parse_options([f"--runs={runs}", "--writes=0"])))
 
 
 @pytest.fixture
@@ -80,9 +79,27 @@ def test_other_failures_stop_the_benchmark_and_leave_the_current_operator(cluste
 @pytest.mark.parametrize(("small_hosts", "shape"), [(False, "cloud"), (True, "small-cloud")])
 def test_zonal_disks_have_their_hosts_during_all_runs(cluster, small_hosts, shape) -> None:
     setting = Setting(Kubectl("unused", "unused", "bench"), None, cluster, "ccf:1")
-    options = Namespace(runs=2, disks="zonal", small_hosts=small_hosts)
+    options = client_outage.parse_options(["--runs=2", "--disks=zonal", *(["--small-hosts"] if small_hosts else [])])
 
     hosts = [cluster.hosts for _ in client_outage.measure(Environment(setting, "helm", "operator:1"), options)]
 
     assert hosts == [(shape, ("operator:1", "ccf:1"))] * 4
     assert cluster.hosts is None
+
+
+def test_local_disks_are_slow_and_have_all_networks_by_default() -> None:
+    options = client_outage.parse_options([])
+    assert (options.writes, options.networks) == (200, ["empty", "in-use", "young"])
+
+
+@pytest.mark.parametrize("given", ["--disks=zonal --writes=200", "--disks=zonal --networks=young", "--tail=10000"])
+def test_options_that_cannot_work_are_refused(given) -> None:
+    with pytest.raises(SystemExit):
+        client_outage.parse_options(given.split())
+
+
+@pytest.mark.parametrize(
+    ("events", "expected"), [(["rollout", "majority-crash"], ["majority-crash"]), (["rollout", "drain"], ["rollout"])]
+)
+def test_young_network_goes_through_one_event(events, expected) -> None:
+    assert client_outage.events_of(client_outage.Kind.YOUNG, events) == expected

@@ -458,6 +458,7 @@ class Ccf:
             return process.runs and leader.reaches(process) and not process.ignores_primary
 
         reached, accepted = list(filter(listens, self.processes.values())), leader.decryptable_part()
+        served: set[str] = set()
         for follower in reached if to is None else list(filter(listens, to)):
             if follower.node_id not in known or follower.slow or follower.view > leader.view:
                 continue
@@ -465,13 +466,14 @@ class Ccf:
                 follower.view, follower.primary, follower.leads = leader.view, None, False
                 continue
             follower.take(accepted[: follower.gets])
+            served.add(follower.pod)
             follower.logs_refusals = len(accepted) < min(len(leader.log), follower.gets)
             follower.view, follower.primary, follower.leads = leader.view, leader.node_id, False
         self._commit(leader)
         leader.acks = self._acks(leader)
         for follower in reached:
-            if follower.primary == leader.node_id and follower.log == leader.log:
-                follower.commit = max(follower.commit, leader.commit)
+            if follower.primary == leader.node_id and (follower.pod in served or follower.log == leader.log):
+                follower.commit = max(follower.commit, min(leader.commit, len(signed_part(follower.log))))
 
     def _acks(self, process: Process) -> dict[str, Ack]:
         """Return an entry for every other node in the active configurations. Only a primary receives replies."""

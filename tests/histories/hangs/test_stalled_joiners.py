@@ -140,7 +140,10 @@ def test_move_whose_new_node_lags_is_not_repeated():
     history.ccf.next_joiners_get = [0]
     run_for(history, 20)
     new = history.process(history.status.nodes[-1].name)
-    new.gets = len(history.leader().log)  # It receives the entry that trusts it, and no later entries.
+    trusted_at = len(history.leader().log)
+    history.write()
+    run_for(history, 10)
+    new.gets = trusted_at  # It receives the entry that trusts it, but not the commit that the operator has seen.
     for _ in range(36):
         history.write()
         history.reconcile()

@@ -463,7 +463,7 @@ MUTATIONS = (
     Mutation(
         11,
         "a lagging joiner counts as joined",
-        "domain.membership.known_to_primary.has_caught_up",
+        "domain.membership.catching_up.has_caught_up",
         return_true,
         scenarios.a_joiner_lags_behind,
     ),
@@ -589,7 +589,7 @@ MUTATIONS = (
     Mutation(
         22,
         "a node that lags behind counts as one that has caught up",
-        "domain.membership.known_to_primary.has_caught_up",
+        "domain.membership.catching_up.has_caught_up",
         return_true,
         scenarios.a_new_node_lags_while_nodes_are_replaced,
     ),

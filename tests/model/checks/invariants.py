@@ -82,7 +82,7 @@ class Invariants:
         """The keys of the services that members were ever asked to act on."""
         self._stopped_while_staging: set[str] = set()
         self._caught_up: set[str] = set()
-        """IDs of the CCF nodes that have caught up with their service's commits at least once."""
+        """IDs of the CCF nodes that have received every commit from before they were trusted."""
         self._changes: set[str] = set()
         """The reconfigurations that were already checked."""
         self._ended_by_operator: set[str] = set()
@@ -199,7 +199,9 @@ class Invariants:
                 continue
             if not majority_of(after, set(before & after & self._caught_up)):
                 raise Violation(f"{change.what}: those who stay are no quorum with all that was committed")
-        self._caught_up |= {p.node_id for p in history.ccf.group(leader) if len(p.log) >= leader.commit}
+        self._caught_up |= {
+            p.node_id for p in history.ccf.group(leader) if p.node_id not in self._caught_up and _has_its_own_trust(p)
+        }
 
     def record_stop_by_operator(self, history: History, name: str, uid: str, status: NetworkStatus) -> None:
         """Record that the operator deleted a running pod based on `status`, even if the request was delayed.
@@ -531,7 +533,9 @@ class Invariants:
             before, process = self._nodes.get(record.name), history.ccf.processes.get(record.name)
             if record.joined_at is not None and (before is None or before.joined_at is None) and process is not None:
                 leader = history.ccf.leader(service_of(process.log))
-                if not process.log or (leader is not None and len(process.log) < leader.commit):
+                if not _has_its_own_trust(process):
+                    raise Violation(f"{record.name} counts as joined, and lacks entries from before it was trusted")
+                if leader is not None and not has_opened(leader.log) and len(process.log) < leader.commit:
                     raise Violation(f"{record.name} counts as joined, and lags behind")
             if before is None and record.command is Command.JOIN and record.attempt is not None:
                 winner = history.status.attempt.winner if history.status.attempt is not None else None
@@ -678,6 +682,11 @@ def _declared_lost(status: NetworkStatus) -> Set[str]:
     return {
         record.name for record in status.nodes if record.ended is not None and record.ended.evidence in MACHINE_EVIDENCE
     }
+
+
+def _has_its_own_trust(process: Process) -> bool:
+    """Return whether a node has the entry that trusted it, and therefore all earlier ones."""
+    return any(process.node_id in nodes for _, nodes in configurations(process.log))
 
 
 def _ended(history: History) -> Set[str]:

@@ -1527,7 +1527,12 @@ def a_new_node_lags_while_nodes_are_replaced() -> None:
     [newcomer] = [pod for pod in history.processes() if pod.image == IMAGES[1]]
     leader, process = history.leader(), history.process(newcomer.name)
     assert leader is not None
-    process.gets = len(leader.log) + 1  # It receives the entry that trusts it, and no later entries.
+    process.gets, trusted_at = 3, len(leader.log) + 1
+    history.trust_and_remove()
+    assert_writes_commit(history)
+    history.pass_time(5)
+    history.reconcile()
+    process.gets = trusted_at  # It receives the entry that trusts it, but not the commit that the operator has seen.
     for _ in range(40):
         history.trust_and_remove()
         assert_writes_commit(history)

@@ -1,4 +1,4 @@
-"""This module finds the nodes that follow the primary, that have caught up with it, or that it does not know.
+"""This module finds the nodes that follow the primary, and those that it does not know.
 
 A joiner that the primary does not know and that reports `Pending` has not reached its join target. It retries that one
 host name indefinitely, and only its log shows DNS or connection errors (CCF facts §7.1), so the operator reports it.
@@ -85,20 +85,6 @@ def _is_application_open(answers: NodeAnswers, record: NodeRecord, pod: PodView 
     service_open = answers.network is not None and answers.network.service_status == ServiceState.OPEN
     reported = unreported_state(record, pod) is None  # Services leave out pods in a final phase
     return bool(answers.ready_app) and service_open and reported
-
-
-def has_caught_up(record: NodeRecord, leader: NodeAnswers) -> bool:
-    """Return whether a node has all that the primary has committed.
-
-    The answer comes from the acknowledgements that the primary, `leader`, has received. The state that the node itself
-    reports does not show whether it has caught up (CCF facts §8.8).
-    """
-    if record.node_id is None or leader.consensus is None or leader.commit is None:
-        return False
-    if record.node_id == leader.node_id:
-        return True
-    ack = leader.consensus.acks.get(record.node_id)
-    return ack is not None and ack.seqno >= leader.commit.seqno
 
 
 def has_joined_in_vain(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> bool:

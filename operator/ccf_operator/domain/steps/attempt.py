@@ -345,7 +345,7 @@ def add_joiners(draft: Draft, recovered: ServiceView) -> None:
         stop_failed_joiners(draft, without_target, recovered, named_nodes(attempt))
         return
     for record in trusted_nodes(status, attempt, recovered):
-        update_joined(draft, record, leader)
+        update_joined(draft, recovered, record)
     if leader.network is not None and (target := admitting_primary(status, recovered)) is not None:
         stop_failed_joiners(draft, joiners(status.nodes, attempt), recovered, named_nodes(attempt))
         plan_joiners(draft, missing_joiners(draft, target, leader.network))

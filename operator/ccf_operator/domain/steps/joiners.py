@@ -5,8 +5,8 @@ from collections.abc import Iterable, Set
 from ccf_operator.api.event_reasons import EventReason
 from ccf_operator.api.node_status import Command, NodeRecord, PodState, StopReason
 from ccf_operator.api.volume_status import VolumeRecord
-from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.draft import Draft
+from ccf_operator.domain.membership.catching_up import has_caught_up
 from ccf_operator.domain.membership.joiner_planning import WantedJoiners, next_joiner
 from ccf_operator.domain.membership.joiner_state import (
     CONSEQUENCES,
@@ -17,7 +17,6 @@ from ccf_operator.domain.membership.joiner_state import (
 )
 from ccf_operator.domain.membership.known_to_primary import (
     describe_unregistered,
-    has_caught_up,
     has_joined_in_vain,
     is_unregistered,
     unregistered_since,
@@ -64,9 +63,9 @@ def update_unknown_joiner(draft: Draft, observed: ServiceView, record: NodeRecor
         record.note = describe_missing_record(draft.observation, record)
 
 
-def update_joined(draft: Draft, record: NodeRecord, leader: NodeAnswers) -> None:
+def update_joined(draft: Draft, observed: ServiceView, record: NodeRecord) -> None:
     """Record when a trusted node first catches up with its primary."""
-    if record.joined_at is None and has_caught_up(record, leader):
+    if record.joined_at is None and has_caught_up(draft, observed, record):
         record.joined_at = draft.now
         volume = draft.status.volume(record.volume)
         if volume is not None:

@@ -86,9 +86,8 @@ def update_service_records(draft: Draft, service: ServiceView) -> None:
 
 def update_serving(draft: Draft, service: ServiceView) -> None:
     """Record which nodes have joined, and which may serve clients."""
-    if service.leader is not None:
-        for record in following_nodes(draft, service):
-            update_joined(draft, record, service.leader)
+    for record in following_nodes(draft, service):
+        update_joined(draft, service, record)
     for record in draft.status.live_nodes():
         record.serving = may_serve(draft, service, record)
 

@@ -14,7 +14,6 @@ from ccf_operator.domain.membership.known_to_primary import (
     REPORTED_AFTER,
     STARTS_WITHIN,
     describe_unregistered,
-    has_caught_up,
     is_rolled_back,
     is_unregistered,
     names_to_resolve,
@@ -89,22 +88,11 @@ def test_proven_quorum_loss_removes_all_nodes_from_traffic() -> None:
 
 
 def test_successful_join_clears_the_join_failures() -> None:
-    ctx = context(status(ABC[0], joiner(), join_failures=JoinFailures(count=5, last_at=at(0))))
-    leader = quorum("a", "j")["a"]
-    update_joined(ctx, ctx.status.nodes[1], leader)
+    of = status(ABC[0], joiner(), join_failures=JoinFailures(count=5, last_at=at(0)))
+    ctx = context(of, answers=quorum("a", "j"))
+    update_joined(ctx, view(ctx), ctx.status.nodes[1])
     assert ctx.status.nodes[1].joined_at is not None
     assert ctx.status.join_failures is None
-
-
-def test_joiner_has_caught_up_once_it_acknowledges_the_commit_of_the_primary() -> None:
-    def caught_up(acks: dict[str, int], commit: str | None = "2.20") -> bool:
-        leader = answers("a", configs=[config("a", "j")], primary="a", acks=acks, commit=commit)
-        return has_caught_up(joiner(), leader)
-
-    assert caught_up({"j": 20})
-    assert not caught_up({"j": 19})
-    assert not caught_up({})
-    assert not caught_up({"j": 20}, commit=None)
 
 
 # Joins that were rolled back

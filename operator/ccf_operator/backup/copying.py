@@ -3,9 +3,8 @@
 CCF stores the ledger in files called chunks. It appends to the last, open chunk, so only closed chunks are copied.
 """
 
-import itertools
 import time
-from collections.abc import Callable, Container, Iterable, Mapping
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
@@ -293,8 +292,6 @@ def _send(
     say: Say,
 ) -> tuple[Manifest, int]:
     """Upload the missing files. Return the manifest and the number of bytes uploaded."""
-    snapshots = complete_snapshots(snapshot_directories(volume, recorded_lineage(volume, order.generation)))
-    snapshot = next((one.path for one in snapshots if is_readable_and_proven(one, survey, say)), None)
     sent: list[int] = []
 
     def stored(path: Path) -> StoredFile:
@@ -310,8 +307,10 @@ def _send(
         return StoredFile(name=path.name, size=size, digest=digest, end=end)
 
     new = lineage.committed[len(known.base.chunks) :]
-    paths = itertools.chain((file.path for file in new), [snapshot] if snapshot is not None else [])
-    files = tuple(map_in_parallel(stored, paths))
+    # The snapshot goes first, because the node can delete it long before the ledger is uploaded.
+    directories = snapshot_directories(volume, recorded_lineage(volume, order.generation))
+    snapshots = _send_snapshot(directories, survey, stored, say)
+    files = tuple(map_in_parallel(stored, (file.path for file in new)))
     manifest = Manifest(
         backup=order.backup,
         backup_uid=order.backup_uid,
@@ -324,8 +323,24 @@ def _send(
         tx_id=str(survey.last_signed),
         recovery_count=survey.recovery_count or 0,
         services=(*known.base.services, *service_chain(new, store.advance)),
-        chunks=(*known.base.chunks, *files[: len(new)]),
-        snapshots=files[len(new) :],
+        chunks=(*known.base.chunks, *files),
+        snapshots=snapshots,
         versions=LedgerVersions.model_validate(order.versions) if order.versions else None,
     )
     return manifest, sum(sent)
+
+
+def _send_snapshot(
+    directories: Sequence[Path], survey: Survey, store: Callable[[Path], StoredFile], say: Say
+) -> tuple[StoredFile, ...]:
+    """Store and return the newest snapshot that the ledger verifies and that is not deleted meanwhile, if any."""
+    for snapshot in complete_snapshots(directories):
+        if not is_readable_and_proven(snapshot, survey, say):
+            continue
+        try:
+            return (store(snapshot.path),)
+        except FileNotFoundError:
+            if snapshot.path.exists():
+                raise
+            say("snapshot deleted", file=snapshot.path.name)
+    return ()

@@ -147,7 +147,7 @@ async def test_joiner_fetches_a_snapshot_despite_dead_or_unresponsive_sources(
     used, new = service.volume("used"), sandbox.root / "new"
 
     assert await service.staged(used, service.joiner(1, snapshotSources=sources)) == service.seqno
-    assert names(used / "gen-1" / "snapshots") == {service.snapshot.name}
+    assert names(used / "gen-1" / "snapshots") == {service.snapshot.name, "kept"}
     assert last_contiguous_seqno(used / "gen-1" / "history") == service.seqno
     assert await service.staged(new, service.joiner(0, snapshotSources=sources)) == service.seqno
     assert (new / "gen-0" / "snapshots" / service.snapshot.name).read_bytes() == service.snapshot.read_bytes()

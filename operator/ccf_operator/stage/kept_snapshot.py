@@ -35,6 +35,13 @@ def keep_snapshot(directory: Path, snapshot: SnapshotFile, say: Say) -> None:
         say("not-kept", snapshot=snapshot.path.name, error=str(error))
 
 
+def keep_starting_snapshot(directory: Path, seqno: int, say: Say) -> None:
+    """Protect the snapshot that a joiner starts from. Its backfill needs it, and no scrub runs before that ends."""
+    for snapshot in complete_snapshots([directory]):
+        if snapshot.seqno == seqno:
+            keep_snapshot(directory, snapshot, say)
+
+
 def _link_durably(source: Path, kept: Path) -> None:
     sync_file(source)  # A backup node does not sync the snapshots that it fetches.
     with suppress(FileExistsError):

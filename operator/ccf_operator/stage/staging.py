@@ -8,7 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
-from ccf_operator.contract.layout import HISTORY, LEDGER
+from ccf_operator.contract.layout import HISTORY, LEDGER, SNAPSHOTS
 from ccf_operator.contract.stage_plan import StagePlan
 from ccf_operator.contract.stage_report import Outcome, Report, SyncCheck
 from ccf_operator.model.stored_formats import NewerFormat
@@ -40,6 +40,7 @@ lazy from ccf_operator.ccf.ledger.survey import Survey
 lazy from ccf_operator.stage.comparison import deferrable_files, is_recent_copy_of_archive, list_uncompared
 lazy from ccf_operator.stage.failed_tries import remove_failed_tries
 lazy from ccf_operator.stage.joining import NoSnapshot, Receive, lay_out_history, receive_snapshot
+lazy from ccf_operator.stage.kept_snapshot import keep_starting_snapshot
 lazy from ccf_operator.stage.later_services import possible_openings
 lazy from ccf_operator.stage.recovered_entries import copy_recovered_entries, remove_earlier_copies
 lazy from ccf_operator.stage.surveying import report_survey, survey_on_volume, survey_with_comparison_deadline
@@ -118,6 +119,8 @@ def _start_or_join(
     if first is not None:
         require_no_active_writers(volume, plan, first)
     room = require_room_for_ledger(directory, plan)  # The copies are part of the ledger that needs this room.
+    if snapshot is not None:
+        keep_starting_snapshot(directory / SNAPSHOTS, snapshot, say)
     if plan.recovered is not None and plan.synchronous:
         copy_recovered_entries(directory, plan.recovered, snapshot or 0, say, reading)
     return Report(Outcome.STAGED, plan.generation, snapshot=snapshot, room=room)

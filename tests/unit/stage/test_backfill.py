@@ -140,9 +140,17 @@ def test_interrupted_backfill_resumes_after_the_files_that_it_received(
     assert names(history) == COMMITTED
 
 
-def test_backfill_fails_when_the_snapshot_is_missing(tmp_path: Path, wording) -> None:
+def test_backfill_succeeds_after_the_node_has_deleted_the_snapshot_that_it_started_from(tmp_path: Path) -> None:
     source, target = start_from_snapshot(tmp_path)
     (target / "gen-0" / "snapshots" / "snapshot_167_174.committed").unlink()
+    (target / "gen-0" / "snapshots" / "snapshot_900_905.committed").write_bytes(b"newer")
+    run_backfill(target, VolumeTransfer(source))
+    assert names(target / "gen-0" / "history") == COMMITTED
+
+
+def test_backfill_fails_when_the_snapshot_is_missing(tmp_path: Path, wording) -> None:
+    source, target = start_from_snapshot(tmp_path)
+    shutil.rmtree(target / "gen-0" / "snapshots")
     with pytest.raises(NotFilled) as refused:
         run_backfill(target, VolumeTransfer(source))
     assert str(refused.value) == wording

@@ -253,7 +253,7 @@ def test_transfer_succeeds_despite_files_left_by_a_broken_connection(source: Pat
 
     assert stage_joiner(target, 0, NO_LEDGER, receive).snapshot == 167
     assert names(target / "gen-0" / "history") == COMMITTED
-    assert names(target / "gen-0" / "snapshots") == {"snapshot_167_174.committed"}
+    assert names(target / "gen-0" / "snapshots") == {"snapshot_167_174.committed", "kept"}
 
 
 def used_bytes(volume: Path) -> int:

@@ -117,7 +117,7 @@ def test_a_joiner_syncs_the_history_that_it_links(tmp_path, synced):
     service = stage(tmp_path, plan(1), silent).survey.service_key
     synced.clear()
     stage(tmp_path, plan(2, "Join", history={"leastSnapshot": 0, "lineage": [0], "service": service}), silent)
-    linked = [*(tmp_path / "gen-2" / "history").iterdir(), *(tmp_path / "gen-2" / "snapshots").iterdir()]
+    linked = [*(tmp_path / "gen-2" / "history").iterdir(), *(tmp_path / "gen-2" / "snapshots").glob("snapshot_*")]
     assert len(linked) == len(COMMITTED) + 1
     assert {path.stat().st_ino for path in linked} <= synced
 

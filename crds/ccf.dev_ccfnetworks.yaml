@@ -1790,9 +1790,10 @@ spec:
                     - rule: self.matches(r'^([0-9]+(h|ms|m|s))+$')
                       message: Use a number with the unit h, m, s or ms, such as 30s, 10m or 500ms.
                   keep:
-                    description: 'Number of snapshots to keep for each node. Scrubbing deletes older snapshots. It also deletes
-                      those that previous nodes left on the volume, unless a recovery may need their ledgers. No snapshots
-                      are deleted with `storage.scrubInterval: 0s` or on `ReadWriteOncePod` volumes.'
+                    description: Number of snapshots to keep for each node, in addition to the newest verified one. Scrubbing
+                      deletes older snapshots, and those that previous nodes left on the volume, unless a recovery may need
+                      their ledgers. A node of CCF 7 also deletes its oldest snapshots, but keeps at least three. It uses
+                      the value with which it was created, so a higher value applies only to new nodes.
                     type: integer
                     minimum: 1
                     maximum: 1000
@@ -3558,8 +3559,8 @@ spec:
               message: Remove the field observability. CCF's trace export is experimental, and it is neither encrypted nor
                 authenticated.
             - rule: '!has(self.filesCleanup)'
-              message: Remove the field filesCleanup. The operator deletes unneeded files after it verifies the ledger. Use
-                `storage.retention` and `snapshots.keep`.
+              message: Remove the field filesCleanup. The operator limits each node's snapshots, and deletes other files after
+                it verifies the ledger. Use `storage.retention` and `snapshots.keep`.
             - rule: '!has(self.outputFiles)'
               message: Remove the field outputFiles. The operator writes these files to the volume if they are needed.
             - rule: '!has(self.logging)'
@@ -4354,6 +4355,9 @@ spec:
                       description: Internal.
                       type: string
                     snapshotIntervalMs:
+                      description: Internal.
+                      type: integer
+                    snapshotLimit:
                       description: Internal.
                       type: integer
                     leastLedgerBytes:

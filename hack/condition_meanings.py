@@ -131,9 +131,10 @@ CONDITIONS: tuple[ConditionMeaning, ...] = (
     ),
     ConditionMeaning(
         ConditionType.VOLUME_FILLING,
-        "The volume of a serving node has less than 20% free space. `SizeTooSmall` means that a new volume of "
-        "`spec.storage.size` would have less. The operator measures a volume when it verifies its ledger. Unknown "
-        "means that a volume has not been measured yet, or that its scrubs fail or are overdue. See the "
+        "The volume of a serving node has less than 20% free space, or no space for two more snapshots. "
+        "`SizeTooSmall` means that a new volume of `spec.storage.size` would have less than 20%. The operator measures "
+        "a volume when it verifies its ledger. Unknown means that a volume has not been measured yet, that its scrubs "
+        "fail or are overdue, or that it may have begun to fill since the last one. See the "
         "[runbook](../runbooks/volume-filling.md).",
         _code_list(*FillingReason),
     ),

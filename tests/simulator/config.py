@@ -141,6 +141,8 @@ class Config:
     """The interval in seconds. 0 disables time-based snapshots."""
     backup_fetch: BackupFetch | None = None
     read_only_snapshots: Path | None = None
+    max_snapshots: int | None = None
+    cleanup_interval: float = 30.0
     message_timeout: float = 0.1
     election_timeout: float = 5.0
     signature_tx_count: int = 5000
@@ -228,6 +230,8 @@ def _config(raw: Mapping[str, Any], base: Path, build: Build) -> Config:
         snapshot_interval=seconds(snapshots.get("time_interval", "0s")),
         backup_fetch=_backup_fetch(snapshots.get("backup_fetch", {})),
         read_only_snapshots=path(snapshots.get("read_only_directory")),
+        max_snapshots=raw.get("files_cleanup", {}).get("max_snapshots"),
+        cleanup_interval=seconds(raw.get("files_cleanup", {}).get("interval", "30s")),
         message_timeout=seconds(consensus.get("message_timeout", "100ms")),
         election_timeout=seconds(consensus.get("election_timeout", "5000ms")),
         max_uncommitted=consensus.get("max_uncommitted_tx_count", 10000),

@@ -36,7 +36,7 @@ from simulator.private_recovery import PrivateRecovery
 from simulator.replica import Replica
 from simulator.secrets_table import EncryptionKey
 from simulator.service_identity import ServiceIdentity, starting_now
-from simulator.snapshots import Snapshot
+from simulator.snapshots import Snapshot, delete_oldest
 from simulator.tls import Listener
 from simulator.transport import Credentials, ForwardFailed, Transport
 from simulator.versions import Behaviour
@@ -198,6 +198,8 @@ class SimulatedNode:
             self._require_empty_ledgers()
         ledger = self._ledger = self._open_ledger()
         config.snapshots_directory.mkdir(exist_ok=True)
+        if config.max_snapshots is not None and config.cleanup_interval:
+            self.spawn(delete_oldest(config.snapshots_directory, config.max_snapshots, config.cleanup_interval))
         self.encryption_key = await asyncio.to_thread(EncryptionKey)
         self.replica = Replica(self.node_id, self.key, self.encryption_key, ledger, config.build.sign_mode, self)
         self._credentials = Credentials(self.key, None, None)

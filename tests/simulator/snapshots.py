@@ -5,12 +5,14 @@ state at S follows, and then the receipt for the transaction at E, which holds t
 encoding of the state is specific to the simulator.
 """
 
+import asyncio
 import base64
 import json
 import logging
 import re
 import struct
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from dataclasses import dataclass
 from hashlib import sha256
 from pathlib import Path
@@ -113,6 +115,15 @@ def committed(directory: Path) -> list[tuple[int, Path]]:
     """Return (seqno, path) for each committed, non-empty snapshot in a directory."""
     paths = directory.iterdir() if directory.is_dir() else ()
     return [(int(name[1]), it) for it in paths if (name := _COMMITTED.fullmatch(it.name)) and it.stat().st_size]
+
+
+async def delete_oldest(directory: Path, limit: int, interval: float) -> None:
+    """Keep deleting all but the newest snapshots, by name and without verifying any."""
+    while True:
+        with suppress(OSError):
+            for _, path in sorted(committed(directory))[:-limit]:
+                path.unlink()
+        await asyncio.sleep(interval)
 
 
 def newest(

@@ -313,9 +313,10 @@ class Snapshots(ApiModel):
         default=3,
         ge=1,
         le=1000,
-        description="Number of snapshots to keep for each node. Scrubbing deletes older snapshots. It also deletes "
-        "those that previous nodes left on the volume, unless a recovery may need their ledgers. No snapshots are "
-        "deleted with `storage.scrubInterval: 0s` or on `ReadWriteOncePod` volumes.",
+        description="Number of snapshots to keep for each node, in addition to the newest verified one. Scrubbing "
+        "deletes older snapshots, and those that previous nodes left on the volume, unless a recovery may need their "
+        "ledgers. A node of CCF 7 also deletes its oldest snapshots, but keeps at least three. It uses the value with "
+        "which it was created, so a higher value applies only to new nodes.",
     )
 
 

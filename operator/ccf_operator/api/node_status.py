@@ -510,6 +510,11 @@ class NodeRecord(StatusModel):
         description="Interval in milliseconds at which the node creates snapshots while it is the primary. It is "
         "fixed when the node is planned. If absent, only the number of transactions triggers snapshots.",
     )
+    snapshot_limit: Internal[int | None] = Field(
+        default=None,
+        description="Number of snapshots above which the node deletes its oldest. It is fixed when the node is "
+        "planned. If absent, only scrubs delete the node's snapshots.",
+    )
     least_ledger_bytes: Internal[int | None] = Field(
         default=None,
         description="For a joining node, the known size of the ledger in bytes when the node was planned. The node "

@@ -47,8 +47,8 @@ OWNED: Final[Mapping[str, str]] = {
     "primary's snapshots.",
     "snapshots.min_tx_count": "Use `snapshots.txCount` and `snapshots.timeInterval` to control when snapshots are "
     "created.",
-    "files_cleanup": "The operator deletes unneeded files after it verifies the ledger. Use `storage.retention` and "
-    "`snapshots.keep`.",
+    "files_cleanup": "The operator limits each node's snapshots, and deletes other files after it verifies the ledger. "
+    "Use `storage.retention` and `snapshots.keep`.",
     "output_files": "The operator writes these files to the volume if they are needed.",
     "logging": "Use `logLevel` and `logFormat`.",
 }

@@ -158,6 +158,7 @@ _PLANNED = {
     "history",
     "image_version",
     "snapshot_interval_ms",
+    "snapshot_limit",
     "least_ledger_bytes",
 }
 """The fields of a node record that are fixed when the node is planned, and that determine its ConfigMap."""

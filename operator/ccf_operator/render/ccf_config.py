@@ -44,6 +44,9 @@ log away. A longer interval would delay old receipts further, because reading ea
 It is not a default of the spec, because that would change the revision of a network that sets the same value.
 """
 
+CLEANUP_INTERVAL_MS = 5000
+"""The interval at which a node deletes its oldest snapshots. In CCF's default of 30s, a busy node writes several."""
+
 FOR_OTHER_NODES = (OperatorFeature.SNAPSHOT_READ, OperatorFeature.LEDGER_CHUNK_READ)
 """The features of the interface from which other nodes fetch snapshots and ledger chunks."""
 
@@ -172,6 +175,8 @@ def _variables(order: NodeOrder) -> dict[str, Any]:
         "max_transaction_size": spec.ledger.max_transaction_size,
         "snapshot_tx_count": spec.snapshots.tx_count,
         "snapshot_interval_ms": order.record.snapshot_interval_ms,
+        "snapshot_limit": order.record.snapshot_limit,
+        "cleanup_interval_ms": CLEANUP_INTERVAL_MS,
         "limits": overload_limits(order),
         "signature_delay_ms": milliseconds(spec.ledger_signatures.delay),
         "client_interface": {

@@ -55,8 +55,8 @@ class ScrubOrder:
     snapshots in that generation and its ancestors. `snapshot_sources` are the `host:port` addresses of nodes that may
     have a newer snapshot.
 
-    If the whole ledger was read, is intact and reaches the TxID `at_least`, the scrubber also empties the `remove`
-    generations and deletes all but the newest snapshots from the `prune` generations.
+    If the ledger is intact and reaches the TxID `at_least`, the scrubber also deletes all but the newest snapshots from
+    the `prune` generations. If it has read the whole ledger, it then empties the `remove` generations.
     """
 
     generation: int
@@ -139,25 +139,26 @@ def _delete_obsolete_files(
         # Only the lineage counts here, so that the snapshots of an abandoned branch do not displace current ones.
         _remove_old_snapshots(lineage_directories, newest_proven, say, keep=order.keep_snapshots)
 
-    if not is_complete_copy(order, ledger.survey, ledger.damage):
-        return  # The other generations may hold the only intact copy of the ledger.
-
-    if newest_proven is not None:
+    if newest_proven is not None and _is_intact_and_long_enough(order, ledger.survey, ledger.damage):
         pruned_directories = snapshot_directories(writable, order.prune)
         _remove_old_snapshots(
             pruned_directories, newest_proven, say, keep=order.keep_snapshots, also_counted=lineage_directories
         )
+
+    if not is_complete_copy(order, ledger.survey, ledger.damage):
+        return  # The other generations may hold the only intact copy of the ledger.
     for number in order.remove:
         _empty(writable / directory_name(number))
 
 
 def is_complete_copy(order: ScrubOrder, survey: Survey, damage: str | None) -> bool:
-    """Return whether the whole ledger was just verified as intact, so that other copies can be deleted.
+    """Return whether the whole ledger was just verified as intact, so that other copies can be deleted."""
+    # A partial read can miss damage in the files that an earlier scrub verified.
+    return order.whole and _is_intact_and_long_enough(order, survey, damage)
 
-    A ledger that lost its newest files still looks intact, so it must also reach `order.at_least`.
-    """
-    if not order.whole:
-        return False  # A partial read can miss damage in the files that an earlier scrub verified.
+
+def _is_intact_and_long_enough(order: ScrubOrder, survey: Survey, damage: str | None) -> bool:
+    """A ledger that lost its newest files still looks intact, so it must also reach `order.at_least`."""
     if damage is not None:
         return False
     if survey.last_signed is None:

@@ -334,6 +334,16 @@ MUTATIONS = (
     ),
     Mutation(
         21,
+        "the node can delete the newest verified snapshot",
+        "stage.kept_snapshot.keep_snapshot",
+        return_none,
+        UnitTest(
+            "unit.stage.test_kept_snapshot",
+            "test_recovery_starts_from_the_verified_snapshot_after_the_node_deleted_it",
+        ),
+    ),
+    Mutation(
+        21,
         "the last complete copy is removed",
         "stage.scrub.is_complete_copy",
         return_true,

@@ -344,8 +344,8 @@ MUTATIONS = (
     Mutation(
         21,
         "generations are removed during an attempt",
-        "domain.volumes.scrub_reasons.is_at_rest",
-        return_true,
+        "domain.helper_pods.long_reads.is_recovery_near",
+        return_false,
         UnitTest(
             "unit.domain.nodes.test_scrubbing",
             "test_keep_lineages_removes_only_superseded_generations_outside_a_recovery",
@@ -359,7 +359,7 @@ MUTATIONS = (
         _all_earlier_generations,
         UnitTest(
             "unit.domain.nodes.test_scrubbing",
-            "test_keep_all_prunes_snapshots_of_unneeded_generations_after_the_interval",
+            "test_keep_all_prunes_snapshots_of_unneeded_generations",
             {"retention": "KeepAll", "after": 3600, "pruned": [0, 6]},
         ),
     ),

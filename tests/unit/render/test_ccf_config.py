@@ -252,3 +252,10 @@ def test_node_that_was_planned_with_open_snapshot_endpoints_keeps_its_configurat
     refusal = r"(?!(/node/join|/node/network/nodes/\{node_id\})$)"
     assert interfaces["client"]["accepted_endpoints"] == [f"{refusal}.*"]
     assert interfaces["debug"]["accepted_endpoints"] == [f"{refusal}(?:.*)"]
+
+
+@pytest.mark.parametrize(("limit", "expected"), [(None, None), (4, {"max_snapshots": 4, "interval": "5000ms"})])
+def test_node_deletes_old_snapshots_only_if_it_was_planned_with_a_limit(limit, expected) -> None:
+    order = order_of(Command.JOIN, ccfVersion="7.0.34")
+    order.record.snapshot_limit = limit
+    assert json.loads(config_json(order)).get("files_cleanup") == expected

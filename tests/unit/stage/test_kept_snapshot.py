@@ -46,16 +46,21 @@ def refuse_links(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(os, "link", link)
 
 
-@pytest.mark.parametrize("has_links", [True, False])
-def test_recovery_starts_from_the_verified_snapshot_after_the_node_deleted_it(
-    tmp_path: Path, snapshots: Path, monkeypatch: pytest.MonkeyPatch, has_links: bool
-) -> None:
-    if not has_links:
-        refuse_links(monkeypatch)
+def test_recovery_starts_from_the_verified_snapshot_after_the_node_deleted_it(tmp_path: Path) -> None:
+    snapshots = with_snapshots(tmp_path) / "snapshots"
     scrub_once(tmp_path)
     delete_as_the_node_does(snapshots)
     assert scrub_once(tmp_path).newest_snapshot == 42
     assert stage(tmp_path, plan(1, history={"leastSnapshot": 1}), silent).snapshot == 42
+
+
+def test_snapshot_is_copied_without_hard_links(
+    tmp_path: Path, snapshots: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    refuse_links(monkeypatch)
+    scrub_once(tmp_path)
+    delete_as_the_node_does(snapshots)
+    assert scrub_once(tmp_path).newest_snapshot == 42
 
 
 def test_kept_snapshot_takes_no_space_and_releases_the_older_one(tmp_path: Path, snapshots: Path) -> None:
@@ -117,5 +122,5 @@ def test_kept_snapshot_of_an_earlier_generation_is_reported_and_pruned(tmp_path:
     keep_older(snapshots)
     assert scrub(tmp_path, tmp_path, ScrubOrder(1, keep_snapshots=1), silent).generations_with_snapshots == (0,)
     os.link(snapshots / "kept" / OLDER, snapshots / OLDER)
-    order = ScrubOrder(1, keep_snapshots=1, whole=True, prune=[0])
+    order = ScrubOrder(1, keep_snapshots=1, prune=[0])
     assert scrub(tmp_path, tmp_path, order, silent).generations_with_snapshots == ()

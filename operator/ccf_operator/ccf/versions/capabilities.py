@@ -24,6 +24,7 @@ class Capability(StrEnum):
     LEDGER_CHUNKS = "LedgerChunks"
 
     TIMED_SNAPSHOTS = "TimedSnapshots"
+    SNAPSHOT_CLEANUP = "SnapshotCleanup"
     COSE_SNAPSHOT_RECEIPTS = "COSESnapshotReceipts"
     READS_JSON_SNAPSHOT_RECEIPTS = "ReadsJSONSnapshotReceipts"
     IDENTITY_HISTORY_AFTER_STALE_SNAPSHOT = "IdentityHistoryAfterStaleSnapshot"
@@ -92,6 +93,11 @@ CAPABILITIES: Final[Mapping[Capability, Row]] = {
         since("7.0.0-dev13"),
         "Nodes can also create snapshots at a time interval. For earlier releases, the operator member proposes them.",
         "#7731",
+    ),
+    Capability.SNAPSHOT_CLEANUP: Row(
+        since("7.0.0-rc0"),
+        "Nodes delete their oldest snapshots. For earlier releases, only scrubs delete snapshots.",
+        "changelog",
     ),
     Capability.COSE_SNAPSHOT_RECEIPTS: Row(
         since("7.0.0-dev12"), "Snapshots end with a COSE receipt. Earlier releases use a JSON receipt.", "#7711"

@@ -19,6 +19,9 @@ from ccf_operator.domain.staging_pods import staging_for
 from ccf_operator.model import names
 from ccf_operator.model.durations import milliseconds
 
+LEAST_SNAPSHOT_LIMIT = 3
+"""A node keeps at least this many snapshots. The newest can be unfinished, and a joiner can be reading the next."""
+
 
 def new_volume(context: ReadOnlyContext) -> VolumeRecord:
     """Return the record of a new volume, with a name that was never used before."""
@@ -52,6 +55,7 @@ def new_node(context: ReadOnlyContext, volume: VolumeRecord, command: Command, s
         host_data=spec.host_data,
         image_version=str(version) if version is not None else None,
         snapshot_interval_ms=_snapshot_interval_ms(spec, version),
+        snapshot_limit=_snapshot_limit(spec, version),
         spec_digest=pod_spec_digest(spec),
         revision=revision_digest(spec),
         stage_image=context.observation.stage_image or None,
@@ -62,3 +66,9 @@ def _snapshot_interval_ms(spec: CCFNetworkSpec, version: CCFVersion | None) -> i
     """Return the interval of CCF's own timed snapshots, or None if they are off or the operator must propose them."""
     interval = spec.snapshots.time_interval
     return milliseconds(interval) if interval and supports(version or ASSUMED, Capability.TIMED_SNAPSHOTS) else None
+
+
+def _snapshot_limit(spec: CCFNetworkSpec, version: CCFVersion | None) -> int | None:
+    """Return how many snapshots the node keeps, or None if its CCF version deletes none."""
+    can_delete = supports(version or ASSUMED, Capability.SNAPSHOT_CLEANUP)
+    return max(spec.snapshots.keep, LEAST_SNAPSHOT_LIMIT) if can_delete else None

@@ -130,8 +130,8 @@ def _summarize_small_size(context: ReadOnlyContext, size: str) -> ConditionState
 def describe_no_scrubbing(storage: Storage) -> str:
     """Explain why the operator does not scrub the volumes, and what the consequences are."""
     consequences = (
-        "Corruption is found only during a recovery, free disk space is not monitored, and old snapshots are not "
-        "removed."
+        "Corruption is found only during a recovery, free disk space is not monitored, and only new nodes of CCF 7 "
+        "delete old snapshots."
     )
     if storage.access_mode is AccessMode.READ_WRITE_ONCE_POD:
         return (

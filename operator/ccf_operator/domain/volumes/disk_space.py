@@ -1,6 +1,7 @@
 """This module tracks the disk usage of volumes, as measured by the last scrubber or `stage` container.
 
-A node exits when its volume is full (CCF facts §14.6), so the operator warns when less than a fifth is free.
+A node exits when its volume is full (CCF facts §14.6), so the operator warns when less than a fifth is free, or too
+little for the next snapshots.
 """
 
 from __future__ import annotations
@@ -18,6 +19,9 @@ from ccf_operator.model.quantities import readable_size
 FILLING = 5
 """A volume is filling when less than 1/FILLING of it is free."""
 
+NEXT_SNAPSHOTS = 2
+"""A volume is also filling when this many more snapshots do not fit. A node deletes one only after it wrote another."""
+
 NEARLY_FULL = 20
 """A volume is nearly full when less than 1/NEARLY_FULL of it is free."""
 
@@ -27,16 +31,22 @@ LEAST_GROWTH = 64 << 20
 
 @dataclass(frozen=True)
 class VolumeUse:
-    """The free space and the size of a volume, in bytes."""
+    """The free space and the size of a volume, and the size of its newest snapshot, in bytes."""
 
     volume: str
     free: int
     size: int
+    snapshot: int = 0
 
     @property
     def is_filling(self) -> bool:
         """Whether the volume is full enough to need an administrator's attention."""
-        return self.free * FILLING < self.size
+        return self.free * FILLING < self.size or self.lacks_room_for_snapshots
+
+    @property
+    def lacks_room_for_snapshots(self) -> bool:
+        """Whether the node's next snapshots may use all the free space."""
+        return self.free < NEXT_SNAPSHOTS * self.snapshot
 
     @property
     def is_nearly_full(self) -> bool:
@@ -54,7 +64,7 @@ def volume_use(context: ReadOnlyContext, volume: VolumeRecord) -> VolumeUse | No
     check = volume.check
     if check is None or check.free_bytes is None or not check.size_bytes or has_grown_since(context, volume, check):
         return None
-    return VolumeUse(volume.name, check.free_bytes, check.size_bytes)
+    return VolumeUse(volume.name, check.free_bytes, check.size_bytes, check.snapshot_bytes or 0)
 
 
 def is_measured_without_node(volume: VolumeRecord) -> bool:
@@ -76,7 +86,8 @@ def has_started_since_measured(record: NodeRecord, volume: VolumeRecord | None) 
 
 def describe_use(use: VolumeUse) -> str:
     """Describe how full a volume is."""
-    return f"Volume {use.volume} is {use.used_percent}% full, with {readable_size(use.free)} free."
+    snapshots = f" Each of its snapshots needs {readable_size(use.snapshot)}." if use.lacks_room_for_snapshots else ""
+    return f"Volume {use.volume} is {use.used_percent}% full, with {readable_size(use.free)} free.{snapshots}"
 
 
 def capacity_of(context: ReadOnlyContext, volume: VolumeRecord) -> str | None:

@@ -11,6 +11,7 @@ from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.volume_status import LedgerCheck
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.ledger_sources import present_check
+from ccf_operator.domain.volumes.growth import growth_of
 from ccf_operator.domain.volumes.scrub_reasons import is_scrubbed
 
 SCRUB_SLACK = timedelta(hours=1)
@@ -31,6 +32,8 @@ def unmeasured_volumes(context: ReadOnlyContext) -> list[str]:
 
 
 def _lacks_scrub(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    if (growth := growth_of(context, record)) is not None and growth.may_have_begun_to_fill:
+        return True
     if (check := present_check(context.status, record)) is not None:
         return not is_current(context, check)
     return _is_too_old(context, record.joined_at or record.planned_at)

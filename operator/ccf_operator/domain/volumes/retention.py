@@ -3,32 +3,40 @@
 from ccf_operator.api.node_status import NodeRecord
 from ccf_operator.api.spec import Retention, Storage
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.api.volume_status import VolumeRecord
+from ccf_operator.api.volume_status import LedgerCheck, VolumeRecord
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import ScrubVolume
-from ccf_operator.domain.nodes.ledger_sources import present_check, uncompared_volumes
+from ccf_operator.domain.nodes.ledger_sources import uncompared_volumes
 from ccf_operator.domain.volumes.scrub_results import farthest_verified
 
 
-def scrub_with_removals(context: ReadOnlyContext, record: NodeRecord) -> ScrubVolume:
-    """Return a full scrub that also removes unneeded files afterward.
+def scrub_with_removals(
+    context: ReadOnlyContext, record: NodeRecord, *, whole: bool, removes_generations: bool = False
+) -> ScrubVolume:
+    """Return a scrub that also removes unneeded files afterward.
 
-    The scrub removes whole generations according to the retention policy. From the other unneeded generations, it
-    removes only the snapshots, and only if an earlier scrubber saw snapshots there. The reason is that the kubelet
-    creates any missing directory that it must mount, which would make a generation that no node used look as if a node
-    had claimed it.
+    With `removes_generations`, a full scrub removes generations according to the retention policy. From the other
+    unneeded generations, it removes only the snapshots, and only if an earlier scrubber saw snapshots there. The reason
+    is that the kubelet creates any missing directory that it must mount, which would make a generation that no node
+    used look as if a node had claimed it.
     """
-    remove = superseded_generations(context.status, context.spec.storage, record)
+    remove = superseded_generations(context.status, context.spec.storage, record) if removes_generations else ()
 
-    check = present_check(context.status, record)
-    with_snapshots = check.generations_with_snapshots if check is not None else ()
+    volume = context.status.volume(record.volume)
+    with_snapshots = _seen_with_snapshots(volume.check if volume is not None else None)
     unneeded = unneeded_generations(context.status, record)
     prune = tuple(number for number in unneeded if number in with_snapshots and number not in remove)
 
     # A ledger that lost its newest files looks intact, so the scrubber must find all that was verified before.
-    volume = context.status.volume(record.volume)
     at_least = farthest_verified(volume.check) if volume is not None and (remove or prune) else None
-    return ScrubVolume(node=record.name, whole=True, remove=remove, prune=prune, at_least=at_least)
+    return ScrubVolume(node=record.name, whole=whole, remove=remove, prune=prune, at_least=at_least)
+
+
+def _seen_with_snapshots(check: LedgerCheck | None) -> set[int]:
+    """Return the generations whose snapshot directories the last scrub saw, even if it ran for an earlier node."""
+    if check is None:
+        return set()
+    return {*check.generations_with_snapshots, *([check.generation] if check.snapshots else [])}
 
 
 def superseded_generations(status: NetworkStatus, storage_spec: Storage, record: NodeRecord) -> tuple[int, ...]:

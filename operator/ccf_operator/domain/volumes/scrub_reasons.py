@@ -13,11 +13,8 @@ from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.helper_pods.long_reads import is_recovery_near
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners
 from ccf_operator.domain.nodes.ledger_sources import present_check, uncompared_volumes
-from ccf_operator.domain.volumes.disk_space import (
-    growth_step,
-    has_grown_since,
-    transactions_left,
-)
+from ccf_operator.domain.volumes.disk_space import growth_step, has_grown_since
+from ccf_operator.domain.volumes.growth import Growth, growth_of
 
 MIN_INTERVAL = timedelta(minutes=10)
 """The minimum time between two scrubs of a volume, unless its ledger grows quickly (see `backlog_seqno`)."""
@@ -32,6 +29,12 @@ The interval is long because the problem can persist. For example, nodes that a 
 serve snapshots.
 """
 
+MEASURED_AGAIN_AT = 1 / 4
+"""The share of a volume's free space that its node may use before the next scrub."""
+
+FULL_SCRUB_YIELDS_AT = 1 / 2
+"""The share of the free space at which a full scrub stops, so that a short one can delete snapshots."""
+
 
 def is_scrubbed(storage: Storage) -> bool:
     """Return whether scrubbing is enabled and possible.
@@ -44,6 +47,8 @@ def is_scrubbed(storage: Storage) -> bool:
 class ScrubReason(Enum):
     """Why a volume is scrubbed. The first reason that applies counts."""
 
+    NEW_SNAPSHOTS = auto()
+    """Snapshots are filling the volume."""
     DEFERRED_COMPARISON = auto()
     INTERVAL = auto()
     GROWTH = auto()
@@ -52,9 +57,14 @@ class ScrubReason(Enum):
 
 
 def scrub_reason(context: ReadOnlyContext, record: NodeRecord, *, may_be_whole: bool) -> ScrubReason | None:
-    """Return why a node's volume should be scrubbed now, or None. A degraded network gets only full scrubs."""
+    """Return why a node's volume should be scrubbed now, or None.
+
+    A degraded network gets only full scrubs, and those that the disk space needs.
+    """
     status = context.status
     check = present_check(status, record)
+    if _have_snapshots_piled_up(context, record):
+        return ScrubReason.NEW_SNAPSHOTS
     must_compare = may_be_whole and record.volume in uncompared_volumes(status)
     if check is not None and _is_pausing(context, check, must_compare=must_compare):
         return None
@@ -63,12 +73,50 @@ def scrub_reason(context: ReadOnlyContext, record: NodeRecord, *, may_be_whole: 
     if may_be_whole and context.now - _last_read_at(record, check) >= context.spec.storage.scrub_interval:
         return ScrubReason.INTERVAL
     if not is_at_rest(status):
-        return None
+        return ScrubReason.GROWTH if needs_scrub_for_space(context, record) else None
     if _has_grown(context, record, check) and not _yields_to_joiners(status, _joined_at(record), context.now):
         return ScrubReason.GROWTH
     if _lacks_snapshot(context, check) or lacks_snapshot_for_upgrade(status, record, context.spec):
         return ScrubReason.MISSING_SNAPSHOT
     return None
+
+
+def needs_scrub_for_space(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a node's volume could fill unnoticed unless it is scrubbed, even if the network is degraded."""
+    if record.absence is not None:
+        return False  # The node writes nothing, and a scrubber that cannot start would delay the others.
+    if (growth := growth_of(context, record)) is not None:
+        return _outdates_measurement(growth)
+    can_wait = record.snapshot_limit is not None and context.now - _joined_at(record) < MIN_INTERVAL
+    return not can_wait and _committed(context.status) >= context.spec.snapshots.tx_count
+
+
+def _have_snapshots_piled_up(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether a scrub must delete old snapshots, or confirm that the volume is filling, without a pause."""
+    if (growth := _growth_by_snapshots(context, record)) is None:
+        return False
+    return _outdates_measurement(growth) if record.snapshot_limit is None else growth.may_have_begun_to_fill
+
+
+def cannot_await_full_scrub(context: ReadOnlyContext, record: NodeRecord) -> bool:
+    """Return whether snapshots may fill a node's volume before a full scrub ends. It deletes them only at its end."""
+    growth = _growth_by_snapshots(context, record)
+    return record.snapshot_limit is None and growth is not None and growth.takes(FULL_SCRUB_YIELDS_AT)
+
+
+def _growth_by_snapshots(context: ReadOnlyContext, record: NodeRecord) -> Growth | None:
+    """Return the growth of a volume if it includes snapshots, and scrubs work there."""
+    if record.absence is not None:
+        return None
+    check = present_check(context.status, record)
+    if check is not None and (check.problem or check.damage or (check.interruptions or 0) > 1):
+        return None  # An immediate scrub would probably fail again.
+    growth = growth_of(context, record)
+    return growth if growth is not None and growth.snapshots else None
+
+
+def _outdates_measurement(growth: Growth) -> bool:
+    return growth.takes(MEASURED_AGAIN_AT) or growth.may_have_begun_to_fill
 
 
 def _is_pausing(context: ReadOnlyContext, check: LedgerCheck, *, must_compare: bool) -> bool:
@@ -89,7 +137,7 @@ def _has_grown(context: ReadOnlyContext, record: NodeRecord, check: LedgerCheck 
     # Small transactions cause snapshots long before they cause a backlog, and a scrub fetches and prunes those.
     if added >= context.spec.snapshots.tx_count:
         return True
-    return check is not None and _needs_measuring(context, record, check, added)
+    return check is not None and _needs_measuring(context, record, check)
 
 
 def _committed(status: NetworkStatus) -> int:
@@ -129,19 +177,18 @@ def _yields_to_joiners(status: NetworkStatus, joined_at: datetime, now: datetime
     return is_busy and now - joined_at < MIN_INTERVAL
 
 
-def _needs_measuring(context: ReadOnlyContext, record: NodeRecord, check: LedgerCheck, since: int) -> bool:
+def _needs_measuring(context: ReadOnlyContext, record: NodeRecord, check: LedgerCheck) -> bool:
     """Return whether a node's volume should be scrubbed again because the measurements in `check` may be outdated.
 
-    `since` is the number of transactions committed after that check. The measurements may be outdated if those
-    transactions could have used a quarter of the free space, or if the volume was expanded. A check that found a wrong
+    They may be outdated if the node has written much since, or if the volume was expanded. A check that found a wrong
     clock is also repeated, because the clock may have been corrected.
     """
     if check.clock_skew_seconds is not None:
         return True
-    volume, room = context.status.volume(record.volume), transactions_left(check)
+    volume, growth = context.status.volume(record.volume), growth_of(context, record)
     if volume is not None and has_grown_since(context, volume, check):
         return True
-    return room is not None and since > 0 and since >= room // 4
+    return growth is not None and _outdates_measurement(growth)
 
 
 def _lacks_snapshot(context: ReadOnlyContext, check: LedgerCheck | None) -> bool:

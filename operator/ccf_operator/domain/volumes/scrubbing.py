@@ -29,8 +29,10 @@ from ccf_operator.domain.volumes.scrub_reasons import (
     INTERVAL_AFTER_PROBLEM,
     MIN_INTERVAL,
     ScrubReason,
+    cannot_await_full_scrub,
     is_at_rest,
     is_scrubbed,
+    needs_scrub_for_space,
     scrub_reason,
 )
 from ccf_operator.domain.volumes.scrub_results import scrub_outcome, spare_scrubber_name
@@ -54,12 +56,15 @@ def scrub_changes(context: ReadOnlyContext, surplus: Container[str] = ()) -> Ite
     to_measure = {spare_scrubber_name(volume): volume for volume in _volumes_to_measure(context)}
     working = _working_scrubbers(context, [*spare, *to_measure.values()])
     are_whole = all(map(_reads_whole_ledger, working.values()))
-    may_continue = _may_continue(context)
-    wanted: list[WantedPod[Effect]] = [WantedPod(name) for name in working if may_continue or name in to_measure]
+    wanted: list[WantedPod[Effect]] = [
+        WantedPod(name) for name, pod in working.items() if name in to_measure or _stays(context, pod)
+    ]
     if to_measure:
         wanted += (_spare_scrubber(to_measure[name]) for name in sorted(to_measure.keys() - observation.pods.keys()))
-    elif are_whole and _may_start(context) and (following := _next_scrubber(context, spare, may_be_whole=not working)):
-        wanted.append(following)
+    elif are_whole and not is_recovery_near(context.status):
+        may_be_whole = not working and (is_at_rest(context.status) or _cannot_wait_for_rest(context))
+        if following := _next_scrubber(context, spare, may_be_whole):
+            wanted.append(following)
     return helper_pod_changes(observation, wanted, *_KINDS)
 
 
@@ -75,9 +80,16 @@ def _reads_whole_ledger(scrubber: PodView) -> bool:
     return labels.WHOLE_SCRUB in scrubber.labels or kind_of(scrubber) is Kind.SPARE_SCRUBBER
 
 
-def _may_start(context: ReadOnlyContext) -> bool:
-    """Return whether a scrubber may start."""
-    return is_at_rest(context.status) or (not is_recovery_near(context.status) and _cannot_wait_for_rest(context))
+def _stays(context: ReadOnlyContext, scrubber: PodView) -> bool:
+    """Return whether a working scrubber continues. A volume that is running out of space takes priority."""
+    record = next((it for it in context.status.live_nodes() if names.scrubber(it.name) == scrubber.name), None)
+    if record is None:
+        return _may_continue(context)
+    if _reads_whole_ledger(scrubber):
+        return _may_continue(context) and not cannot_await_full_scrub(context, record)
+    return _may_continue(context) or (
+        not must_stop_long_reads(context.status) and needs_scrub_for_space(context, record)
+    )
 
 
 def _may_continue(context: ReadOnlyContext) -> bool:
@@ -135,17 +147,18 @@ def _can_be_scrubbed(context: ReadOnlyContext, record: NodeRecord) -> bool:
 
 
 def _scrub_for(context: ReadOnlyContext, record: NodeRecord, reason: ScrubReason, *, may_be_whole: bool) -> ScrubVolume:
-    # Nothing is removed right after a recovery, because an administrator may still need the old generations.
-    if reason is ScrubReason.INTERVAL and is_at_rest(context.status):
-        return scrub_with_removals(context, record)
+    if reason is ScrubReason.NEW_SNAPSHOTS:
+        return scrub_with_removals(context, record, whole=False)
     if reason in (ScrubReason.INTERVAL, ScrubReason.DEFERRED_COMPARISON):
-        return ScrubVolume(node=record.name, whole=True)
+        # No generation is removed right after a recovery, because an administrator may still need it.
+        may_remove = reason is ScrubReason.INTERVAL and is_at_rest(context.status)
+        return scrub_with_removals(context, record, whole=True, removes_generations=may_remove)
     check = present_check(context.status, record)
     # The node that began this generation skipped the verified files, and disks can corrupt data silently.
     has_skipped_files = record.generation > 0 and (check is None or check.whole_at is None)
     # Damage that a copier found can also be in files that were verified earlier.
     is_damaged = check is not None and check.damage is not None
-    return ScrubVolume(node=record.name, whole=may_be_whole and (has_skipped_files or is_damaged))
+    return scrub_with_removals(context, record, whole=may_be_whole and (has_skipped_files or is_damaged))
 
 
 def _spare_scrubber(volume: VolumeRecord) -> WantedPod[Effect]:

@@ -148,6 +148,9 @@ def test_only_one_volume_is_scrubbed_at_a_time() -> None:
     assert changes(network(committed=500), scrubber()) == []
 
 
+ROOMY = {"committed": "2.1", "free_bytes": 10**9, "size_bytes": 10**9}
+
+
 @pytest.mark.parametrize(
     "busy",
     [
@@ -158,7 +161,7 @@ def test_only_one_volume_is_scrubbed_at_a_time() -> None:
     ids=["degraded", "in a recovery", "without a quorum"],
 )
 def test_scrubbing_stops_when_the_network_is_degraded_recovering_or_without_quorum(busy: dict[str, Any]) -> None:
-    of = network(committed=500, **busy)
+    of = network(check(**ROOMY), check(**ROOMY), committed=500, **busy)
     assert changes(of) == []
     assert changes(of, scrubber()) == [DeletePod(SCRUB, f"uid-{SCRUB}")]
 
@@ -169,6 +172,7 @@ def degraded(*others: NodeRecord, **fields: Any) -> NetworkStatus:
     state = {"phase": Phase.DEGRADED, "phase_since": START, "configuration": configuration("a", "lost")}
     of = network(committed=500, nodes=nodes, **{**state, **fields})
     of.volumes[0].lineage = [1]
+    of.volumes[0].check = check(**ROOMY)
     return of
 
 
@@ -463,13 +467,11 @@ def test_only_the_newest_removed_generations_are_recorded_and_none_is_reported_t
     ("retention", "after", "pruned"),
     [
         pytest.param("KeepAll", HOUR, [0, 6], id="those that nobody needs, where some were seen"),
-        pytest.param("KeepAll", 601, [], id="not before the interval is over"),
+        pytest.param("KeepAll", 601, [0, 6], id="also in an incremental scrub"),
         pytest.param("KeepLineages", HOUR, [], id="they go with their generations"),
     ],
 )
-def test_keep_all_prunes_snapshots_of_unneeded_generations_after_the_interval(
-    retention: str, after: float, pruned: list[int]
-) -> None:
+def test_keep_all_prunes_snapshots_of_unneeded_generations(retention: str, after: float, pruned: list[int]) -> None:
     prior = PriorNetwork(
         opening=Opening.POSSIBLE,
         attempt=1,
@@ -482,7 +484,8 @@ def test_keep_all_prunes_snapshots_of_unneeded_generations_after_the_interval(
     nodes = [record("a", serving=True, joined_at=START, generation=7)]
     of = network(committed=500, nodes=nodes, prior_networks=[prior])
     of.volumes = [volume("v-a", (7,), possibly_opened=[3], claimed=[ReservedGeneration(generation=5)])]
-    update_ledger_checks(ctx := context_with(of, finished_scrubber(report(generations_with_snapshots=(0, 3, 4, 5, 6)))))
+    found = report(generations_with_snapshots=(0, 3, 4, 5, 6), free_bytes=10**9, size_bytes=10**9)
+    update_ledger_checks(ctx := context_with(of, finished_scrubber(found)))
     assert ctx.status.high_water_mark is not None
     ctx.status.high_water_mark.tx_id = TxID(2, 900)
     [asked] = changes(ctx.status, after=50 + after, storage={**HOURLY, "retention": retention})

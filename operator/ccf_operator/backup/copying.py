@@ -28,7 +28,7 @@ from ccf_operator.backup.object_store import MANIFESTS, BackupStore, Corrupted
 from ccf_operator.backup.parallel import map_in_parallel
 from ccf_operator.backup.pruning import apply_retention
 from ccf_operator.backup.repairs import Repairs
-from ccf_operator.backup.retention import GRACE
+from ccf_operator.backup.reservation import secure_files
 from ccf_operator.backup.stored_files import FileListing, StoredObject
 from ccf_operator.backup.verification import (
     BackupDamaged,
@@ -92,9 +92,10 @@ def copy_ledger(
     else:
         try:
             manifest, sent = _make_backup(volume, order, store, catalog, scratch, say, clock)
-            _require_stored(store, manifest)
         except _NotCopied as error:
             return BackupReport(problem=str(error), damage=error.damage, failure=error.failure)
+        if (gone := secure_files(store, manifest, catalog.backups, clock(), say)) is not None:
+            return BackupReport(problem=f"File {gone.name} was deleted from the backup storage during the backup.")
         store.add_manifest(manifest)
         catalog = replace(catalog, backups=(*catalog.backups, manifest))
         say("copied", backup=manifest.backup, upTo=str(manifest.tx_id), sent=sent)
@@ -166,7 +167,7 @@ def _make_backup(
     lineage = replace(lineage, committed=tuple(chain(lineage.committed)))
     services = distinct_services((*base.services, *service_chain(lineage.committed[len(base.chunks) :], store.advance)))
     _require_same_branch(catalog, Position.at(services, survey.last_signed.seqno), order)
-    manifest, sent = _send(volume, order, store, lineage, survey, KnownFiles.of(stored, others, base, now), clock, say)
+    manifest, sent = _send(volume, order, store, lineage, survey, KnownFiles.of(stored, others, base), clock, say)
     repairs = Repairs(volume, order.generation, store, say)
     with suppress(BackupDamaged, Corrupted):
         if not order.verify:
@@ -199,17 +200,6 @@ def _require_same_branch(catalog: Catalog, ledger: Position, order: CopyOrder) -
     # Without services, the ledger is damaged. Its verification reports that.
     if ledger.services and (blocking := catalog.blocking(ledger, order.network_uid)):
         raise _NotCopied(other_branch_refusal(blocking), failure=Failure.OTHER_BRANCH)
-
-
-def _require_stored(store: BackupStore, manifest: Manifest) -> None:
-    """Raise _NotCopied if a file is gone. With a wrong clock, this pod can reuse a file that retention then deletes."""
-    listed = store.files()
-    for file in manifest.files:
-        if file.digest not in listed:
-            try:
-                store.probe_file(file.digest)  # A listing can lag behind an upload.
-            except FileNotFoundError as error:
-                raise _NotCopied(f"File {file.name} was deleted from the backup storage during the backup.") from error
 
 
 def _committed_ledger(volume: Path, generation: int) -> Lineage:
@@ -261,16 +251,20 @@ class KnownFiles:
     base: Base
 
     @classmethod
-    def of(cls, stored: FileListing, manifests: Iterable[Manifest], base: Base, now: datetime) -> KnownFiles:
+    def of(
+        cls, stored: FileListing, manifests: Iterable[Manifest], base: Base, since: datetime | None = None
+    ) -> KnownFiles:
         """Return the stored files that a new backup can reuse instead of uploading them.
 
         A file that a manifest lists is reusable if its stored size matches. A file that no manifest lists is reusable
-        only if it was uploaded recently, because the retention policy could delete an older one during this backup.
+        unless it was uploaded before `since`. The retention policy can delete it, so see `backup.reservation`.
         """
         # If a corrupted copy of a file was uploaded, the manifests disagree. The furthest verified one is right.
         best_first = sorted(furthest_first(manifests), key=lambda backup: not backup.was_verified)
         files: dict[int, StoredFile] = {}
-        reusable = FileListing((digest, file) for digest, file in stored.items() if now - file.written_at < GRACE / 2)
+        reusable = FileListing(
+            (digest, file) for digest, file in stored.items() if not since or file.written_at > since
+        )
         for file in files_of(best_first):
             if files.setdefault(hash((file.name, file.size, file.end)), file) is not file:
                 continue

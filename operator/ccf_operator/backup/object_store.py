@@ -2,7 +2,8 @@
 
 `files/<SHA-256>` holds each chunk or snapshot once, and all backups share these files. `backups/<name>.json` holds a
 manifest, and a backup exists as soon as its manifest does. `expired/<name>.json` holds the manifest of a backup that
-the retention policy recently expired. `archive/` holds the log of a continuous archive, which also uses `files/`.
+the retention policy recently expired, or that has reserved its files. `archive/` holds the log of a continuous archive,
+which also uses `files/`.
 """
 
 from __future__ import annotations
@@ -253,7 +254,7 @@ class BackupStore:
         return is_new
 
     def restart_grace(self, manifest: Manifest) -> None:
-        """Start the grace period of an expired backup again, with a copy of its manifest under another name."""
+        """Protect a backup's files for the grace period from now on, with a copy of its manifest under another name."""
         self._add_expired(manifest.model_copy(update={"backup": digest_manifest(manifest)}))
 
     def _add_expired(self, manifest: Manifest) -> bool:

@@ -1,6 +1,7 @@
 """Applies a schedule's retention policy to a location. `retention` makes the decisions."""
 
-from collections.abc import Iterable, Iterator
+import time
+from collections.abc import Iterable, Iterator, Set
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -10,7 +11,7 @@ from ccf_operator.backup.catalog import Catalog
 from ccf_operator.backup.catalog_reading import Outages, read_catalog, read_expired
 from ccf_operator.backup.manifest import Manifest
 from ccf_operator.backup.object_store import EXPIRED, FILES, MANIFESTS, BackupStore
-from ccf_operator.backup.retention import GRACE, expired, grace_reference, unreferenced
+from ccf_operator.backup.retention import GRACE, RESERVATION_CHECK, expired, grace_reference, unreferenced
 from ccf_operator.backup.store_errors import Locked, StoreFailed
 from ccf_operator.backup.stored_files import FileListing
 from ccf_operator.contract.backup_listing import Problem
@@ -110,6 +111,7 @@ def _delete_unneeded(store: BackupStore, stored: FileListing, now: datetime, pru
     before it deletes the original. The files of an archive stay.
     """
     current = read_catalog(store)
+    listed_at = time.monotonic()
     expired_objects = store.objects(EXPIRED)
     recent_keys = {key for key, one in expired_objects.items() if now - one.written_at <= GRACE}
     recent = read_expired(store, recent_keys)
@@ -118,7 +120,8 @@ def _delete_unneeded(store: BackupStore, stored: FileListing, now: datetime, pru
     if unreadable := (*current.unreadable, *recent.unreadable):  # Such a backup may need any file.
         pruned.note(f"The retention policy deletes no ledger files until you repair or delete {unreadable[0].key}.")
     elif unused := unreferenced(stored, [*current.backups, *recent.backups], now):
-        for digest in _unused_by_archive(store, unused, now, pruned):
+        digests = _unused_by_archive(store, unused, now, pruned)
+        for digest in _until_reserved(store, digests, expired_objects.keys(), listed_at):
             with pruned.attempt():
                 store.remove_file(digest)
 
@@ -126,6 +129,16 @@ def _delete_unneeded(store: BackupStore, stored: FileListing, now: datetime, pru
     for one in read_expired(store, old_keys).backups:
         with pruned.attempt(optional=True):  # This object is young, and some servers report a lock as AccessDenied.
             store.forget_expired(one.backup)
+
+
+def _until_reserved(store: BackupStore, digests: Iterable[str], known: Set[str], listed_at: float) -> Iterator[str]:
+    """Yield the digests until `expired/` has an object that is not `known`, which may reserve any of the files."""
+    for digest in digests:
+        if time.monotonic() - listed_at > RESERVATION_CHECK.total_seconds():
+            listed_at = time.monotonic()
+            if store.objects(EXPIRED).keys() - known:
+                return
+        yield digest
 
 
 def _unused_by_archive(store: BackupStore, unused: FileListing, now: datetime, pruned: Pruned) -> Iterable[str]:

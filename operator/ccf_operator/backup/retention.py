@@ -17,6 +17,12 @@ from ccf_operator.model.backup_names import scheduled_time
 GRACE = timedelta(days=1)
 """How long an unreferenced file is kept, because a backup in progress may be about to reference it."""
 
+RESERVATION_CHECK = timedelta(seconds=10)
+"""How often a pod that deletes files looks for a new reservation. It stops if it finds one."""
+
+RESERVATION_WAIT = timedelta(minutes=2)
+"""How long a reservation takes to stop such a pod, including its last request."""
+
 
 def expired(
     manifests: Iterable[Manifest],

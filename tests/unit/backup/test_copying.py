@@ -160,8 +160,9 @@ def test_retention_counts_a_backup_once_after_its_pod_restarts(volume: Path, tmp
     assert sorted(store.manifest_names()) == ["first", "second"]
 
 
-def test_retention_keeps_a_file_that_a_concurrent_backup_reuses(volume: Path, tmp_path: Path) -> None:
+def test_retention_keeps_a_file_that_a_concurrent_backup_reuses(volume: Path, tmp_path: Path, monkeypatch) -> None:
     """The only backup that lists the file expires while the new backup runs."""
+    monkeypatch.setattr("ccf_operator.backup.reservation.RESERVATION_WAIT", timedelta())
     store = store_in(tmp_path / "store")
     now, hourly = datetime.now(UTC), {"schedule": "hourly", "retention": Retention(keep_last=1)}
     copy(volume, store, order("old", **hourly), now)

@@ -67,7 +67,8 @@ def test_backup_expires_when_its_lock_ends_and_its_files_get_the_whole_grace_per
 
 
 @pytest.mark.parametrize("refusal", [AZURE, GCS, DENIED], ids=str)
-def test_backup_reuses_the_old_files_of_an_interrupted_backup(bucket, refusal):
+def test_backup_reuses_the_old_files_of_an_interrupted_backup(bucket, refusal, monkeypatch):
+    monkeypatch.setattr("ccf_operator.backup.reservation.RESERVATION_WAIT", timedelta())
     bucket.refusal = refusal
     bucket.back_up("a")
     del bucket.s3.objects["bank/backups/a.json"]

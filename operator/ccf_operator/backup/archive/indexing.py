@@ -12,6 +12,7 @@ from ccf_operator.backup.copying import KnownFiles
 from ccf_operator.backup.incremental import NO_BASE, UNVERIFIED, recorded_verification
 from ccf_operator.backup.manifest import Manifest, ServiceIdentity, StoredFile, digest_end
 from ccf_operator.backup.object_store import BackupStore, digest_file
+from ccf_operator.backup.retention import GRACE
 from ccf_operator.backup.store_errors import StoreFailed
 from ccf_operator.backup.verification import service_chain
 from ccf_operator.ccf.ledger import checkpoints
@@ -107,7 +108,8 @@ class Indexer:
 
     @cached_property
     def _reusable(self) -> Container[str]:
-        return KnownFiles.of(self._listed, read_catalog(self._store).backups, NO_BASE, datetime.now(UTC)).stored
+        since = datetime.now(UTC) - GRACE / 2  # An older file could be deleted before an index lists it.
+        return KnownFiles.of(self._listed, read_catalog(self._store).backups, NO_BASE, since).stored
 
     def manifest(self) -> Manifest:
         """Return the body of an index. There must be at least one chunk."""

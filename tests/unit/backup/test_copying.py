@@ -46,6 +46,17 @@ def test_backup_uploads_and_verifies_all_committed_files(volume: Path, tmp_path:
     assert fingerprints(volume) == before
 
 
+def test_backup_omits_the_signed_entries_that_an_election_can_roll_back(tmp_path: Path) -> None:
+    with written_on(tmp_path / "volume") as service:
+        chunk(service)
+        committed = copy(tmp_path / "volume", store_in(tmp_path / "before"), order("first")).tx_id
+        for end_chunk in (True, False):
+            service.write_transactions(5)
+            service.sign(end_chunk=end_chunk, commit=False)
+    report = copy(tmp_path / "volume", store_in(tmp_path / "after"), order("first"))
+    assert (report.tx_id, report.verified) == (committed, True)
+
+
 def test_second_backup_uploads_only_new_files(tmp_path: Path) -> None:
     store = store_in(tmp_path / "store")
     with written_on(tmp_path / "volume") as service:

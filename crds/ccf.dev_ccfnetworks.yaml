@@ -4556,6 +4556,9 @@ spec:
                         recentSnapshot:
                           description: Internal.
                           type: integer
+                        freshSnapshot:
+                          description: Internal.
+                          type: integer
                         required:
                           description: Internal.
                           type: boolean

@@ -775,6 +775,9 @@ class Kubernetes:
             self._survey(pod, claim)
         else:
             pod.stage_code, claim.staged[generation] = 0, Staged()
+            history = pod.record.history
+            if history is not None and history.fresh_snapshot is not None and history.least_snapshot is None:
+                pod.stage_message = json.dumps({"version": 1, "outcome": "Staged", "shortLedger": True})
         if pod.stage_code == 0 and pod.durability is Durability.SYNCHRONOUS:
             self._enable_synchronous_writes(pod, claim, claim.generations[generation])
 

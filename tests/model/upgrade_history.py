@@ -62,15 +62,16 @@ class SnapshotKubernetes(Kubernetes):
     def _stage(self, pod: Pod) -> None:
         super()._stage(pod)
         plan = pod.record.history
-        if pod.stage_code != 0 or plan is None or plan.least_snapshot is None:
+        least = (plan.least_snapshot or plan.fresh_snapshot) if plan is not None else None
+        if pod.stage_code != 0 or least is None:
             return
-        snapshot = self._newest_suitable_snapshot(pod, plan.least_snapshot)
+        snapshot = self._newest_suitable_snapshot(pod, least)
         if snapshot is None and plan.required:
             pod.stage_code = 10
             pod.stage_message = json.dumps({"version": 1, "outcome": "NoSnapshot", "error": "none is suitable"})
             return
         report = json.loads(pod.stage_message) if pod.stage_message else {"version": 1, "outcome": "Staged"}
-        pod.stage_message = json.dumps(report | {"snapshot": snapshot})
+        pod.stage_message = json.dumps(report | {"snapshot": snapshot, "shortLedger": False})
         self.claims[pod.volume].staged[pod.record.generation].snapshot = snapshot
 
     def _newest_suitable_snapshot(self, pod: Pod, least: int) -> int | None:

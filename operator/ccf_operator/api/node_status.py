@@ -257,12 +257,18 @@ class LedgerHistory(StatusModel):
 
     least_snapshot: int | None = Field(
         default=None,
-        description="Lowest sequence number of a snapshot that the node can use. If absent, the node uses no snapshot.",
+        description="Lowest sequence number of a snapshot that the node can use. If absent, the node uses no snapshot, "
+        "except one that was requested for it.",
     )
     recent_snapshot: int = Field(
         default=0,
         description="A joining node uses a snapshot before this sequence number only if no later snapshot is "
         "available.",
+    )
+    fresh_snapshot: Internal[int | None] = Field(
+        default=None,
+        description="Lowest sequence number of the snapshot that the operator requested for a joining node. The node "
+        "waits a limited time for it, unless it has little to copy.",
     )
     required: bool = Field(
         default=False, description="Whether a joining node must start from a snapshot at or after `leastSnapshot`."

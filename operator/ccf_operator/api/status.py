@@ -446,7 +446,7 @@ class NetworkStatus(StatusModel):
     requested_snapshot: Internal[ProposedSnapshot | None] = Field(
         default=None,
         description="The last snapshot that the operator requested from the primary because of elapsed time, ledger "
-        "growth or a rollout.",
+        "growth, an upgrade or a joining node.",
     )
     decisions: list[DecisionRecord] = Field(
         default_factory=list, description="The most recent CCFRecoveryDecisions, newest first."

@@ -54,10 +54,23 @@ class Former:
 
 
 @dataclass(frozen=True)
+class FreshSnapshot:
+    """A snapshot at or after `seqno`, which the operator has requested from the node at the address `primary`."""
+
+    seqno: _Number
+    primary: _Address
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the request as it appears in the plan."""
+        return {"seqno": self.seqno, "primary": self.primary}
+
+
+@dataclass(frozen=True)
 class HistoryPlan:
     """The settings that let a node start from a snapshot instead of replaying or copying the ledger before it.
 
-    The snapshot must be at or after the seqno `least_snapshot`. If `least_snapshot` is None, the node uses no snapshot.
+    The snapshot must be at or after the seqno `least_snapshot`. If `least_snapshot` is None, the node uses no snapshot
+    other than a `fresh` one.
 
     A joining node can reuse ledger files that are already on its volume. `lineage` lists the generations that hold
     those files, and `service` is the key of the service that wrote them. They match the ledger of the joined service up
@@ -71,6 +84,8 @@ class HistoryPlan:
     least_snapshot: _Number | None = None
     recent_snapshot: _Number = 0
     """A joining node uses a snapshot before this seqno only if no later snapshot is available."""
+    fresh: FreshSnapshot | None = None
+    """The snapshot that a joining node waits for, unless it has little to copy."""
     lineage: tuple[_Number, ...] = ()
     service: str | None = None
     until: TxIDText | None = None
@@ -85,7 +100,7 @@ class HistoryPlan:
     A backfilled node has them only if `StagePlan.least_ledger_bytes` covers nearly the entire ledger.
     """
     chunk_sources: tuple[_Address, ...] = ()
-    """The nodes from which a backfill can fetch ledger files, in the order in which to try them."""
+    """The nodes from which a joining node or its backfill can fetch ledger files, in the order in which to try them."""
     compare_ms: int | None = None
     """Milliseconds that a candidate spends checking whether previously verified ledger files have changed.
 
@@ -99,6 +114,7 @@ class HistoryPlan:
         every: dict[str, Any] = {
             "leastSnapshot": self.least_snapshot,
             "recentSnapshot": self.recent_snapshot or None,
+            "fresh": self.fresh.to_json() if self.fresh is not None else None,
             "required": self.required or None,
             "lineage": list(self.lineage) or None,
             "service": self.service,

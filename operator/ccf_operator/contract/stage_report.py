@@ -174,6 +174,8 @@ class Report:
     """
     snapshot: int | None = None
     """The seqno of the snapshot that the node starts from, or None if it replays or copies the entire ledger."""
+    short_ledger: bool = False
+    """Whether a joiner has no snapshot because it has measured the ledger and found little to copy."""
     missing_bytes: int | None = None
     """The additional free space that is needed, if the volume is too full and the amount is known."""
     room: DiskSpaceReport | None = None
@@ -205,6 +207,8 @@ class Report:
             report["copied"] = list(self.copied)
         if self.snapshot is not None:
             report["snapshot"] = self.snapshot
+        if self.short_ledger:
+            report["shortLedger"] = True
         if self.missing_bytes is not None:
             report["missingBytes"] = self.missing_bytes
         if self.layout_version is not None:

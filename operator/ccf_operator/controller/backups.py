@@ -36,11 +36,11 @@ from ccf_operator.domain.backups.plan import (
 )
 from ccf_operator.domain.backups.records import BackupRecord, trusted_manifest, verification_results
 from ccf_operator.domain.backups.sources import can_close_chunk, recovery_seqno
-from ccf_operator.domain.governance.snapshots import supports_snapshot_requests
 from ccf_operator.domain.membership.volume_user import with_volume_user
 from ccf_operator.domain.nodes.ledger_sources import primary_of
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.presentation.obstacles import explain_refusal
+from ccf_operator.domain.volumes.snapshots import supports_snapshot_requests
 from ccf_operator.kube.errors import Conflict, KubeError, NotFound, NotServed, Unavailable
 from ccf_operator.kube.gateway import Gateway, Raw
 from ccf_operator.kube.parsing.fields import moment

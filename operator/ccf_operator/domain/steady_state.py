@@ -20,7 +20,7 @@ from ccf_operator.domain.archive.reachability import has_lost_bucket
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.decide import decide
 from ccf_operator.domain.effects import Effect, RoutineEffect
-from ccf_operator.domain.governance.snapshots import makes_snapshots_within, supports_snapshot_requests
+from ccf_operator.domain.governance.snapshots import makes_snapshots_within
 from ccf_operator.domain.helper_pods.policy import CONTINUOUS, kind_of
 from ccf_operator.domain.nodes.ledger_sources import present_check
 from ccf_operator.domain.observation import Observation, OperatorMemberView
@@ -28,6 +28,7 @@ from ccf_operator.domain.obstacles.services import seconds_unready
 from ccf_operator.domain.quorum.service import MARK_INTERVAL, next_confirmation
 from ccf_operator.domain.requeue import STEADY, requeue_after
 from ccf_operator.domain.volumes.scrub_reasons import backlog_seqno
+from ccf_operator.domain.volumes.snapshots import supports_snapshot_requests
 from ccf_operator.model.clock_skew import OWN_SKEW, is_in_future
 
 IDLE_CHECK_INTERVAL = timedelta(minutes=15)

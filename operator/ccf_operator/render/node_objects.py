@@ -83,6 +83,7 @@ def _history(order: NodeOrder, history: LedgerHistory) -> HistoryPlan:
     return HistoryPlan(
         least_snapshot=history.least_snapshot,
         recent_snapshot=history.recent_snapshot,
+        fresh=order.fresh_snapshot,
         lineage=tuple(history.lineage),
         service=history.service,
         until=history.until,

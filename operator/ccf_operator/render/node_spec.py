@@ -11,7 +11,7 @@ from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.releases import ASSUMED
 from ccf_operator.ccf.versions.settings import version_problem
 from ccf_operator.ccf.versions.version import CCFVersion, version_or_none
-from ccf_operator.contract.stage_plan import RecoveredLedger
+from ccf_operator.contract.stage_plan import FreshSnapshot, RecoveredLedger
 from ccf_operator.domain.default_durability import EffectiveSpec
 from ccf_operator.domain.membership.ledger_history import file_sources, may_fetch_snapshot
 from ccf_operator.domain.observation import SpecReferences
@@ -64,8 +64,9 @@ class NodeOrder:
     """The token with which a joiner and the sender of its ledger history authenticate each other."""
     snapshot_sources: tuple[str, ...] = ()
     """`host:port` of the nodes that a joiner may fetch a snapshot from."""
+    fresh_snapshot: FreshSnapshot | None = None
     chunk_sources: tuple[str, ...] = ()
-    """The addresses of the nodes to backfill the volume from.
+    """The addresses of the nodes to fetch ledger files from, for a backfill or up to a fresh snapshot.
 
     The node through which this node joins is last, because it is the busiest.
     """
@@ -200,16 +201,26 @@ def _planned_spec(
 def _for_joiner(common: NodeOrder, status: NetworkStatus, wanted_nodes: int) -> NodeOrder:
     record = common.record
     sources = file_sources(status, record)
-    backfill_sources = reversed(sources) if record.backfill is not None else ()
-    with_chunks = (one for one in backfill_sources if supports(_reported_version(one), Capability.LEDGER_CHUNKS))
+    fresh = _fresh_snapshot(status, record)
+    chunk_sources = reversed(sources) if record.backfill is not None or fresh is not None else ()
+    with_chunks = (one for one in chunk_sources if supports(_reported_version(one), Capability.LEDGER_CHUNKS))
     healthy = sum(peer.unhealthy is None and peer.absence is None for peer in status.joined_nodes())
     return replace(
         common,
         snapshot_sources=tuple(map(_file_server_address, sources)) if may_fetch_snapshot(status, record) else (),
+        fresh_snapshot=fresh,
         chunk_sources=tuple(map(_file_server_address, with_chunks)),
         fills_vacancy=healthy < wanted_nodes,
         recovered=recovered_ledger(status, record),
     )
+
+
+def _fresh_snapshot(status: NetworkStatus, joiner: NodeRecord) -> FreshSnapshot | None:
+    seqno = joiner.history.fresh_snapshot if joiner.history is not None else None
+    target = status.node(joiner.join_target or "")
+    if seqno is None or target is None or target.pod_ip is None:
+        return None
+    return FreshSnapshot(seqno, _file_server_address(target))
 
 
 def _for_candidate(common: NodeOrder, status: NetworkStatus) -> NodeOrder:

@@ -6,7 +6,7 @@ serve the history before the snapshot that it started from.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Generator, Sequence
 from contextlib import ExitStack, closing
 from pathlib import Path
 
@@ -16,7 +16,7 @@ from ccf_operator.runtime.disk_sync import sync_directory
 from ccf_operator.runtime.json_log import Say
 from ccf_operator.stage.history import last_contiguous_seqno
 from ccf_operator.stage.joining import EVIDENCE, PARTIAL, HistoryRequest, remove_transfer_leftovers
-from ccf_operator.stage.node_files import AMPLE, FileUnavailable, NodeFiles, Offer
+from ccf_operator.stage.node_files import AFTER_OFFER, AMPLE, FileUnavailable, NodeFiles, Offer, Patience
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.room import require_room
 
@@ -43,20 +43,58 @@ def fetch_chunks(
     Raises OSError. Raises NoRoom before the first write if the files do not fit.
     """
     remove_transfer_leftovers(generation)
+    missing = range(last_contiguous_seqno(generation / HISTORY) + 1, request.evidence + 1)
+    offers = list(find_chunks(sources, service_certificate, AMPLE, missing, say, reading))
+    download_chunks(offers, service_certificate, request.least, generation, say, reading)
+
+
+def find_chunks(
+    sources: Sequence[str], endorser: str | None, patience: Patience, seqnos: range, say: Say, reading: Reading
+) -> Generator[Offer]:
+    """Yield consecutive files that hold the entries `seqnos`, until no source serves the next one.
+
+    A node that does not respond is not queried again. `endorser` is as in `NodeFiles`.
+    """
+    with ExitStack() as connections:
+        nodes = [connections.enter_context(closing(NodeFiles(source, patience, endorser))) for source in sources]
+        first = seqnos.start
+        while first in seqnos:
+            for node in list(nodes):
+                try:
+                    offer = _beginning_at(node, first)
+                except FileUnavailable as error:
+                    say("not-answered", error=f"{node.source}: {error}")
+                    nodes.remove(node)
+                    continue
+                if offer is not None:
+                    break
+            else:
+                say("not-served", seqno=first)
+                return
+            reading.enter(offer.name)
+            reading.reach(1)  # An offer reads one byte. A long search without progress would count as a stall.
+            yield offer
+            first = offer.seqno + 1
+
+
+def download_chunks(
+    offers: Sequence[Offer], service_certificate: str, snapshot: int, generation: Path, say: Say, reading: Reading
+) -> None:
+    """Download files until one fails. Those after the seqno `snapshot` go into the evidence directory.
+
+    Raises OSError. Raises NoRoom before the first write if the files do not fit.
+    """
+    size = sum(offer.size for offer in offers)
+    require_room(generation, size)
+    reading.expect(size)
     with ExitStack() as connections:
         nodes = {
-            source: connections.enter_context(closing(NodeFiles(source, AMPLE, service_certificate)))
-            for source in sources
+            source: connections.enter_context(closing(NodeFiles(source, AFTER_OFFER, service_certificate)))
+            for source in {offer.source for offer in offers}
         }
-        held = last_contiguous_seqno(generation / HISTORY)
-        offers = _offers(list(nodes.values()), held, request.evidence, say, reading)
-        size = sum(offer.size for offer in offers)
-        require_room(generation, size)
-        reading.expect(size)
-        for node in nodes.values():
-            node.close()  # the node may drop an idle connection before it is needed again
         for offer in offers:
-            directory = generation / (HISTORY if offer.seqno <= request.least else EVIDENCE)
+            directory = generation / (HISTORY if offer.seqno <= snapshot else EVIDENCE)
+            directory.mkdir(exist_ok=True)
             partial = directory / (offer.name + PARTIAL)
             try:
                 nodes[offer.source].download(offer, partial, reading)
@@ -70,27 +108,9 @@ def fetch_chunks(
     sync_directory(generation / HISTORY)
 
 
-def _offers(nodes: list[NodeFiles], after: int, up_to: int, say: Say, reading: Reading) -> list[Offer]:
-    """Find consecutive files from `after` to `up_to`. A node that does not respond is not queried again."""
-    offers: list[Offer] = []
-    while after < up_to:
-        for node in list(nodes):
-            try:
-                offer = _beginning_at(node, after + 1)
-            except FileUnavailable as error:
-                say("not-answered", error=f"{node.source}: {error}")
-                nodes.remove(node)
-                continue
-            if offer is not None:
-                break
-        else:
-            say("not-served", seqno=after + 1)
-            break
-        offers.append(offer)
-        reading.enter(offer.name)
-        reading.reach(1)  # An offer reads one byte. A long search without progress would count as a stall.
-        after = offer.seqno
-    return offers
+def is_closed(node: NodeFiles, seqno: int) -> bool:
+    """Return whether the node serves a committed file with the entry `seqno`. Raises FileUnavailable."""
+    return node.find(_CHUNKS, f"?since={seqno}") is not None
 
 
 def _beginning_at(node: NodeFiles, first: int) -> Offer | None:

@@ -26,6 +26,11 @@ FREE_SPACE_FACTOR = 4
 _SNAPSHOTS = "/node/snapshot"
 
 
+def newest_served(node: NodeFiles) -> SnapshotFile | None:
+    """Return the name of a primary's newest snapshot, or None if it has none. Raises FileUnavailable."""
+    return snapshot_file(Path(node.find(_SNAPSHOTS) or ""))
+
+
 @dataclass(frozen=True)
 class SnapshotFetcher:
     """Downloads a snapshot into `directory` from `sources`, the `host:port` addresses of nodes that serve snapshots.
@@ -68,7 +73,7 @@ class SnapshotFetcher:
         """
 
         def ask(node: NodeFiles) -> list[Offer]:
-            named = snapshot_file(Path(node.find(_SNAPSHOTS) or ""))
+            named = newest_served(node)
             if named is None or named.seqno < least:
                 return []
             offer = node.offer(f"{_SNAPSHOTS}/{named.path.name}", named.seqno)

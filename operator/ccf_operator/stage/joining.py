@@ -4,6 +4,9 @@ If the joiner's volume holds a ledger of the same service, both can come from th
 an earlier service, the start of the ledger can. A missing snapshot is downloaded from a node. A sender pod sends
 everything else from another node's volume (see `transfer`). All of it is verified against the ledger's signatures.
 
+In an open service, the joiner first waits for a fresh snapshot, and downloads the ledger files before it from the nodes
+if they serve them (see `fresh_snapshot`).
+
 If the plan enables backfill, the joiner starts with only a snapshot, and the ledger follows later (see `backfill`).
 """
 
@@ -16,6 +19,7 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 from itertools import accumulate, islice
 from pathlib import Path
+from typing import NamedTuple
 
 from ccf_operator.ccf.ledger.files import LedgerFile, chain, ledger_files
 from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
@@ -40,6 +44,7 @@ from ccf_operator.stage.reading import Reading
 lazy from ccf_operator.ccf.ledger.snapshots import chunks_up_to, complete_snapshots, is_signed_by_service
 lazy from ccf_operator.stage.background_survey import surveying_in_background
 lazy from ccf_operator.stage.fetch_snapshot import SnapshotFetcher
+lazy from ccf_operator.stage.fresh_snapshot import RunningService
 lazy from ccf_operator.stage.node_files import BRIEF
 lazy from ccf_operator.stage.own_ledger import OwnLedger, find_own_ledger, intact_prefix, recovered_files
 lazy from ccf_operator.stage.surveying import survey_and_checkpoint
@@ -114,15 +119,53 @@ def remove_transfer_leftovers(generation: Path) -> None:
     keep_files(generation / HISTORY, chain(read_lineage([generation / HISTORY]).committed))
 
 
-def receive_snapshot(generation: Path, plan: StagePlan, say: Say, reading: Reading, receive: Receive) -> int | None:
+class JoinerStart(NamedTuple):
+    """The seqno of the snapshot that a joiner starts from, or None if it copies the whole ledger."""
+
+    snapshot: int | None = None
+    is_ledger_short: bool = False
+    """Whether the joiner has no snapshot because it has measured the ledger and found little to copy."""
+
+
+def prepare_joiner(
+    volume: Path, generation: Path, plan: StagePlan, say: Say, reading: Reading, receive: Receive
+) -> JoinerStart:
+    """Give a joiner the snapshot and the history that its plan allows. Raises NoSnapshot or OSError."""
+    history = plan.history
+    if history is None:
+        return JoinerStart()
+    service = None
+    if history.fresh is not None and plan.service_certificate is not None:
+        service = RunningService(history, history.fresh, plan.service_certificate, say, reading)
+        start = service.await_start()
+        if start == 0:
+            return JoinerStart(is_ledger_short=True)
+        if start is not None:
+            least = history.least_snapshot or start
+            history = replace(history, least_snapshot=least, recent_snapshot=max(least, start))
+        elif history.least_snapshot is None:
+            return JoinerStart()  # No older snapshot is expected, so a sender pod would only cause another wait.
+        else:
+            service = None
+    snapshot = None
+    if history.backfill and service is not None:  # A backfill pod takes longer to start than a few files to arrive.
+        snapshot = service.download(generation, history.recent_snapshot, only_if_small=True)
+    snapshot = snapshot or _receive_snapshot(generation, plan, history, say, reading, receive)
+    return JoinerStart(snapshot or _lay_out_history(volume, generation, history, service, say, reading, receive))
+
+
+def _receive_snapshot(
+    generation: Path, plan: StagePlan, history: HistoryPlan, say: Say, reading: Reading, receive: Receive
+) -> int | None:
     """Get a snapshot for a joiner without the ledger before it, and return its seqno. Raises OSError.
 
     Return None if backfill is disabled, or if no snapshot has a receipt that the target service signed. Only such a
     snapshot is guaranteed not to be ahead of the service's ledger (CCF facts §14.3).
     """
-    history, service_certificate, size = plan.history, plan.service_certificate, plan.least_ledger_bytes
-    if history is None or not history.backfill or service_certificate is None:
+    service_certificate, size = plan.service_certificate, plan.least_ledger_bytes
+    if not history.backfill or service_certificate is None:
         return None
+    clear(generation / HISTORY)  # A failed download may have left unverified files.
     least = history.least_snapshot or 0
     if history.snapshot_sources and size and shutil.disk_usage(generation).free >= FREE_SPACE_FACTOR * size:
         fetched = _fetcher(generation, history, say, reading).newest_signed(service_certificate, least)
@@ -139,10 +182,18 @@ def receive_snapshot(generation: Path, plan: StagePlan, say: Say, reading: Readi
     return None
 
 
-def lay_out_history(
-    volume: Path, generation: Path, history: HistoryPlan, say: Say, reading: Reading, receive: Receive
+def _lay_out_history(
+    volume: Path,
+    generation: Path,
+    history: HistoryPlan,
+    service: RunningService | None,
+    say: Say,
+    reading: Reading,
+    receive: Receive,
 ) -> int | None:
     """Put the ledger history and a snapshot into a joiner's generation, and return the snapshot's seqno.
+
+    `service` is set if its primary has the snapshot at `history.recent_snapshot`.
 
     Return None if no snapshot is available. The joiner then replicates the whole ledger. Raises NoSnapshot or OSError.
     """
@@ -159,6 +210,8 @@ def lay_out_history(
         if fetched is not None:
             return fetched
     if own is None or own.snapshot.seqno < history.recent_snapshot:
+        if service is not None and (downloaded := service.download(generation, history.recent_snapshot)) is not None:
+            return downloaded
         wanted = least if own is None else own.snapshot.seqno + 1
         received = _received(generation, history, wanted, say, reading, receive)
         if received is not None:

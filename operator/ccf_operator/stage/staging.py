@@ -39,7 +39,7 @@ from ccf_operator.stage.volume_check import check_volume
 lazy from ccf_operator.ccf.ledger.survey import Survey
 lazy from ccf_operator.stage.comparison import deferrable_files, is_recent_copy_of_archive, list_uncompared
 lazy from ccf_operator.stage.failed_tries import remove_failed_tries
-lazy from ccf_operator.stage.joining import NoSnapshot, Receive, lay_out_history, receive_snapshot
+lazy from ccf_operator.stage.joining import NoSnapshot, Receive, prepare_joiner
 lazy from ccf_operator.stage.kept_snapshot import keep_starting_snapshot
 lazy from ccf_operator.stage.later_services import possible_openings
 lazy from ccf_operator.stage.recovered_entries import copy_recovered_entries, remove_earlier_copies
@@ -109,13 +109,12 @@ def stage(
 def _start_or_join(
     volume: Path, plan: StagePlan, directory: Path, say: Say, reading: Reading, receive: Receive
 ) -> Report:
-    snapshot = None
+    snapshot, is_short = None, False
     first = record_files(volume, plan) if plan.attempt is None else None  # A losing candidate may still be stopping.
     if plan.recovered is not None:
         remove_earlier_copies(volume, plan.recovered, say)
     if plan.history is not None:
-        snapshot = receive_snapshot(directory, plan, say, reading, receive)
-        snapshot = snapshot or lay_out_history(volume, directory, plan.history, say, reading, receive)
+        snapshot, is_short = prepare_joiner(volume, directory, plan, say, reading, receive)
     if first is not None:
         require_no_active_writers(volume, plan, first)
     room = require_room_for_ledger(directory, plan)  # The copies are part of the ledger that needs this room.
@@ -123,7 +122,7 @@ def _start_or_join(
         keep_starting_snapshot(directory / SNAPSHOTS, snapshot, say)
     if plan.recovered is not None and plan.synchronous:
         copy_recovered_entries(directory, plan.recovered, snapshot or 0, say, reading)
-    return Report(Outcome.STAGED, plan.generation, snapshot=snapshot, room=room)
+    return Report(Outcome.STAGED, plan.generation, snapshot=snapshot, short_ledger=is_short, room=room)
 
 
 def _sync_inherited_files(volume: Path, plan: StagePlan, report: Report) -> Report:

@@ -475,6 +475,39 @@ MUTATIONS = (
     ),
     Mutation(
         27,
+        "the snapshots of two joiners overlap",
+        "domain.membership.fresh_snapshots.snapshot_being_written",
+        lambda _context: None,
+        UnitTest(
+            "unit.domain.membership.test_fresh_snapshots",
+            "test_joiner_shares_a_snapshot_that_is_being_written",
+            {"requested_at": 71, "has_joined": False, "expected": 41},
+        ),
+    ),
+    Mutation(
+        27,
+        "a joiner's snapshot may fill a volume",
+        "domain.volumes.room.has_room_for_snapshot",
+        lambda _context: True,
+        UnitTest(
+            "unit.domain.membership.test_fresh_snapshots",
+            "test_snapshot_is_planned_only_with_room_on_every_volume",
+            {"found": {"free_bytes": 1}, "expected": None},
+        ),
+    ),
+    Mutation(
+        24,
+        "a joiner gets a fresh snapshot although sender pods may fail",
+        "domain.volumes.snapshots.may_senders_fail",
+        lambda _status: False,
+        UnitTest(
+            "unit.domain.membership.test_fresh_snapshots",
+            "test_no_snapshot_is_planned_if_later_joiners_might_get_no_sender",
+            {"failure": None, "expected": None},
+        ),
+    ),
+    Mutation(
+        27,
         "snapshot spacing ignores the entry size",
         "domain.volumes.disk_space.snapshot_spacing",
         lambda snapshots_spec, _check, _divisor: snapshots_spec.tx_count,

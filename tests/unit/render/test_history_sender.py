@@ -3,7 +3,7 @@ import json
 import pytest
 
 from ccf_operator.api.node_status import Backfill, Command, LedgerHistory, Machine, NodeRecord, StopReason
-from ccf_operator.contract.stage_plan import parse_plan
+from ccf_operator.contract.stage_plan import FreshSnapshot, parse_plan
 from ccf_operator.model import labels, names
 from ccf_operator.render.helper_pods import backfill_pod, history_sender_pod
 from ccf_operator.render.node_objects import config_map, node_objects
@@ -127,3 +127,15 @@ def test_chunk_sources_are_nodes_that_serve_chunks_with_the_primary_last() -> No
     assert history is not None
     assert history.chunk_sources == ("10.0.0.0:8083", "10.0.0.1:8083")
     assert history.snapshot_sources == (), "nobody has measured the ledger"
+
+
+def test_joiner_is_told_where_to_get_its_fresh_snapshot_and_the_files_before_it() -> None:
+    node = orders.status(Command.JOIN)
+    node.nodes[0].history, node.nodes[0].join_target = LedgerHistory(fresh_snapshot=51), "n1"
+    known = {"join_port": 8083, "joined_at": orders.NOW, "image_version": "7.0.34"}
+    node.nodes += [record(f"n{number}", pod_ip=f"10.0.0.{number}", **known) for number in (0, 1)]
+    files = config_map(order(orders.PLATFORM, orders.NETWORK, orders.spec(), node, orders.INPUTS, orders.NODE))
+    history = parse_plan(files["data"]["stage.json"]).history
+    assert history is not None
+    assert history.fresh == FreshSnapshot(51, "10.0.0.1:8083")
+    assert history.chunk_sources == ("10.0.0.0:8083", "10.0.0.1:8083")

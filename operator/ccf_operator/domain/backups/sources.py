@@ -8,9 +8,9 @@ from ccf_operator.api.spec import AccessMode, CCFNetworkSpec
 from ccf_operator.api.status import NetworkStatus, Phase
 from ccf_operator.domain.backups.conditions import is_backoff_over, set_incomplete
 from ccf_operator.domain.backups.plan import BackupView
-from ccf_operator.domain.governance.snapshots import supports_snapshot_requests
 from ccf_operator.domain.helper_pods.long_reads import is_recovery_near, must_stop_long_reads
 from ccf_operator.domain.nodes.ledger_sources import is_known_as_damaged, primary_of, uncompared_volumes
+from ccf_operator.domain.volumes.snapshots import supports_snapshot_requests
 
 SERVING = (Phase.RUNNING, Phase.DEGRADED)
 

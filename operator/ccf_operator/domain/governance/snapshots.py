@@ -1,11 +1,12 @@
-"""Decides when the operator triggers a CCF snapshot: for a backup, for a rollout, after ledger growth, or by time.
+"""Decides when the operator triggers a CCF snapshot: for a joiner, a backup or an upgrade, after growth, or by time.
 
 A snapshot closes the open ledger chunk (CCF facts §4.1), so that a backup can include it. The operator triggers
 snapshots by time only if the primary does not. That happens if its CCF version lacks the feature (CCF facts §5), or if
 it was planned when the spec had a longer interval.
 
 The operator member proposes the snapshot. Without an operator member, or while that proposal waits for votes, the
-operator requests it from the primary, if the primary's version supports that. A backup tries that request first.
+operator requests it from the primary, if the primary's version supports that. A backup tries that request first, and a
+joiner uses only that request if it can.
 """
 
 from __future__ import annotations
@@ -19,19 +20,22 @@ from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.governance.actions import ActionName
 from ccf_operator.ccf.governance.state import ProposalState
-from ccf_operator.ccf.versions.capabilities import Capability, supports
 from ccf_operator.ccf.versions.upgrades import Refusal
-from ccf_operator.ccf.versions.version import version_or_none
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import CreateSnapshot
 from ccf_operator.domain.helper_pods.lifecycle import own_pods
 from ccf_operator.domain.helper_pods.policy import Kind
+from ccf_operator.domain.membership.fresh_snapshots import (
+    is_due_for_joiner,
+    seqno_awaited_by_joiners,
+    snapshot_being_written,
+)
 from ccf_operator.domain.nodes.image_refusals import joiner_refusal
 from ccf_operator.domain.nodes.ledger_sources import present_check
 from ccf_operator.domain.observation import Observation
 from ccf_operator.domain.quorum.service import ServiceView
 from ccf_operator.domain.volumes.disk_space import snapshot_spacing, transactions_left
-from ccf_operator.domain.volumes.snapshots import least_snapshot
+from ccf_operator.domain.volumes.snapshots import supports_snapshot_requests
 from ccf_operator.model.durations import milliseconds
 from ccf_operator.model.labels import AWAITED_SEQNO
 
@@ -56,11 +60,13 @@ GROWTH_PROPOSAL_LIFETIME = timedelta(minutes=1)
 
 
 def is_snapshot_wanted(context: ReadOnlyContext) -> bool:
-    """Return whether a backup, a rollout, the time interval or ledger growth still needs a snapshot.
+    """Return whether a joiner, a backup, an upgrade, the time interval or ledger growth still needs a snapshot.
 
     If none does, a snapshot proposal must not stay open, because members would be asked to vote for nothing.
     """
-    if context.spec.snapshots.time_interval or _awaited_seqnos(context.observation) or _helps_rollout(context):
+    if context.spec.snapshots.time_interval or _awaited_seqnos(context.observation):
+        return True
+    if seqno_awaited_by_joiners(context.status) or _is_awaited_by_upgrade(context):
         return True
     own = context.status.operator_member
     last = own.snapshot if own is not None else None
@@ -78,8 +84,8 @@ def _awaited_seqnos(observation: Observation) -> list[int]:
 def is_snapshot_due(context: ReadOnlyContext, primary: str) -> bool:
     """Return whether the operator member should propose a snapshot now.
 
-    A snapshot is due if a backup or a rollout needs one, if the ledger has grown by many bytes, or if the interval in
-    the spec has elapsed. The interval does not apply if the node named `primary` creates snapshots by time itself.
+    A snapshot is due if a joiner, a backup or an upgrade needs one, if the ledger has grown by many bytes, or if the
+    interval in the spec has elapsed. The interval does not apply if `primary` creates snapshots by time itself.
     """
     own = context.status.operator_member
     mark, opened_at = context.status.high_water_mark, context.status.service.opened_at
@@ -90,22 +96,24 @@ def is_snapshot_due(context: ReadOnlyContext, primary: str) -> bool:
     # Wait until the high-water mark reaches the seqno. The recorded mark later shows that this snapshot was proposed.
     if any(closed < seqno <= mark.tx_id.seqno for seqno in _awaited_seqnos(context.observation)):
         return True
+    if is_due_for_joiner(context.status):
+        leader = context.status.node(primary)
+        return leader is not None and not supports_snapshot_requests(leader)
     return _is_due(context, primary, last)
 
 
 def snapshot_request(context: ReadOnlyContext, service: ServiceView) -> CreateSnapshot | None:
-    """Return a direct snapshot request if one is due by time, growth or rollout, and no proposal brings it.
+    """Return a direct snapshot request if one is due, and no proposal brings it.
 
     The caller must record it in `status.requestedSnapshot`. A failed request is not retried until the next snapshot is
     due.
     """
     status = context.status
-    if status.operator_member is not None and status.operator_member.usable and not _awaits_votes(context):
-        return None
     primary = status.node(service.primary or "")
     if primary is None or not service.is_open() or status.attempt is not None or status.start is not None:
         return None
-    if not _is_due(context, primary.name, status.requested_snapshot):
+    is_proposed = status.operator_member is not None and status.operator_member.usable and not _awaits_votes(context)
+    if not is_due_for_joiner(status) and (is_proposed or not _is_due(context, primary.name, status.requested_snapshot)):
         return None
     return CreateSnapshot(through=primary.name) if supports_snapshot_requests(primary) else None
 
@@ -120,20 +128,16 @@ def is_snapshot_proposal(proposal: ProposalState) -> bool:
     return {action.get("name") for action in proposal.actions} == {ActionName.TRIGGER_SNAPSHOT}
 
 
-def supports_snapshot_requests(record: NodeRecord) -> bool:
-    """Return whether the node's CCF version can create a snapshot on request, without a proposal."""
-    version = version_or_none(record.ccf_version)
-    return version is not None and supports(version, Capability.SNAPSHOT_CREATION)
-
-
 def makes_snapshots_within(record: NodeRecord, interval: timedelta) -> bool:
     """Return whether the node, as primary, creates snapshots automatically at least once per `interval`."""
     return record.snapshot_interval_ms is not None and record.snapshot_interval_ms <= milliseconds(interval)
 
 
 def _is_due(context: ReadOnlyContext, primary: str, last: ProposedSnapshot | None) -> bool:
+    if seqno_awaited_by_joiners(context.status) and snapshot_being_written(context) is not None:
+        return False
     return (
-        _is_due_for_rollout(context, last)
+        _is_due_for_upgrade(context, last)
         or _is_due_again_for_upgrade(context, primary, last)
         or _is_due_by_growth(context, last)
         or _is_due_by_time(context, primary, last)
@@ -143,7 +147,7 @@ def _is_due(context: ReadOnlyContext, primary: str, last: ProposedSnapshot | Non
 def _is_due_by_growth(context: ReadOnlyContext, last: ProposedSnapshot | None) -> bool:
     """Return whether a snapshot is due because the ledger has grown by many bytes in fewer than `txCount` transactions.
 
-    Without it, a joiner would have too many bytes to replay. The sizes come from scrubbing. `last` is the last snapshot
+    Without it, a recovery would replay too many bytes. The sizes come from scrubbing. `last` is the last snapshot
     that the operator triggered. The size of the next one is unknown, because the state may have grown as much as the
     ledger. The operator therefore triggers only a few between two scrubs, and none that could fill a volume.
     """
@@ -165,14 +169,10 @@ def _is_due_by_growth(context: ReadOnlyContext, last: ProposedSnapshot | None) -
     return min(since_measured, mark.tx_id.seqno - triggered) >= spacing
 
 
-def _is_due_for_rollout(context: ReadOnlyContext, last: ProposedSnapshot | None) -> bool:
-    """Return whether a rollout would benefit from a snapshot, and none was triggered since the rollout started.
-
-    A recent snapshot matters because each new node replays the entries after its snapshot while it already counts
-    toward the quorum.
-    """
+def _is_due_for_upgrade(context: ReadOnlyContext, last: ProposedSnapshot | None) -> bool:
+    """Return whether a CCF upgrade needs a snapshot, and none was triggered since its rollout started."""
     rollout = context.status.rollout
-    return rollout is not None and _helps_rollout(context) and (last is None or last.at < rollout.started_at)
+    return rollout is not None and _is_awaited_by_upgrade(context) and (last is None or last.at < rollout.started_at)
 
 
 def _is_due_again_for_upgrade(context: ReadOnlyContext, primary: str, last: ProposedSnapshot | None) -> bool:
@@ -189,23 +189,11 @@ def _is_due_again_for_upgrade(context: ReadOnlyContext, primary: str, last: Prop
     return len(check.unproven_snapshots) < MAX_UNPROVEN_SNAPSHOTS and _is_awaited_by_upgrade(context)
 
 
-def _helps_rollout(context: ReadOnlyContext) -> bool:
-    return _would_speed_up_joiner(context) or _is_awaited_by_upgrade(context)
-
-
 def _is_awaited_by_upgrade(context: ReadOnlyContext) -> bool:
     """Return whether a rollout is waiting because nodes of the new CCF version need a snapshot to start from."""
     rollout = context.status.rollout
     refused = joiner_refusal(context) if rollout is not None and rollout.phase is RolloutPhase.WAITING else None
     return refused is not None and refused.why is Refusal.NEEDS_SNAPSHOT
-
-
-def _would_speed_up_joiner(context: ReadOnlyContext) -> bool:
-    """Return whether a rollout is starting a node and the ledger is long enough for nodes to start from snapshots."""
-    rollout, mark = context.status.rollout, context.status.high_water_mark
-    least = least_snapshot(context.status, context.spec)
-    starts_node = rollout is not None and rollout.phase is RolloutPhase.STARTING_NODE
-    return starts_node and least is not None and mark is not None and mark.tx_id.seqno >= least
 
 
 def _is_due_by_time(context: ReadOnlyContext, primary: str, last: ProposedSnapshot | None) -> bool:

@@ -21,6 +21,7 @@ from ccf_operator.domain.nodes.pod_progress import has_stalled, update_reader_pr
 from ccf_operator.domain.observation import Observation, PodView
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.protection.write_check import lacks_ledger
+from ccf_operator.domain.staging_pods import current_pod
 from ccf_operator.domain.volumes.ledgers import damaged_volumes
 from ccf_operator.model import names
 
@@ -46,7 +47,9 @@ def may_backfill(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
 def updated_backfill(observation: Observation, record: NodeRecord) -> Backfill | None:
     """Return a node's backfill state, updated from its backfill pod. Return None once the ledger is complete."""
     known, pod = record.backfill, receiving_pod(observation, record)
-    if known is None or pod is None:
+    if known is None or _has_staged_ledger(observation, record):
+        return None
+    if pod is None:
         return known
     outcome = classify(Kind.BACKFILL, pod, observation.now, observation.spec.recovery)
     ended = outcome.exit
@@ -77,6 +80,16 @@ def updated_backfill(observation: Observation, record: NodeRecord) -> Backfill |
             known = known.model_copy(update={"no_room": None, "missing_bytes": None})
         return known.model_copy(update={"read": read})
     return Backfill(failures=known.failures + 1, failed_at=observation.now, message=why)
+
+
+def _has_staged_ledger(observation: Observation, record: NodeRecord) -> bool:
+    """Return whether the node's `stage` container has put the ledger before the snapshot on the volume after all."""
+    pod = current_pod(record, observation.pods, observation.uid)
+    ended = pod.stage.terminated if pod is not None else None
+    report = parse_report(ended.message) if ended is not None else None
+    return (
+        report is not None and report.snapshot is not None and report.room is not None and report.room.ledger_bytes > 0
+    )
 
 
 def backfill_events(record: NodeRecord, now: Backfill | None) -> Iterator[Event]:

@@ -14,7 +14,7 @@ from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.default_durability import EffectiveSpec
 from ccf_operator.domain.membership.backfill import may_backfill
-from ccf_operator.domain.membership.ledger_history import history_for_joiner, is_copying_long_ledger, is_ledger_short
+from ccf_operator.domain.membership.ledger_history import history_for_joiner, is_copying_long_ledger, length_at_primary
 from ccf_operator.domain.nodes.image_refusals import may_start_joiner
 from ccf_operator.domain.nodes.join_interface import port_to_join_through
 from ccf_operator.domain.nodes.new_records import new_node, new_volume
@@ -29,6 +29,7 @@ from ccf_operator.domain.security_policy import has_usable_policy
 from ccf_operator.domain.spec_digests import pod_spec_digest
 from ccf_operator.domain.volumes.attachment import is_any_host_free, is_displaced
 from ccf_operator.domain.volumes.disk_space import known_ledger_bytes
+from ccf_operator.domain.volumes.ledger_length import LedgerLength
 from ccf_operator.domain.volumes.reuse import blank_volume, volume_to_retry, volumes_to_choose_from
 from ccf_operator.domain.volumes.scrub_reasons import lacks_snapshot_for_upgrade
 from ccf_operator.model import names
@@ -168,8 +169,8 @@ def _joiner_record(context: ReadOnlyContext, wanted: WantedJoiners, choice: _Vol
 
 def _should_backfill(context: ReadOnlyContext, joiner: NodeRecord, history: LedgerHistory, target: NodeRecord) -> bool:
     """Return whether a joiner that may start from a snapshot should get the older ledger only after it has started."""
-    if not history.required and is_ledger_short(context, target):
-        return False  # A backfill would save no time.
+    if not history.required and length_at_primary(context, context.answers(target)) is not LedgerLength.LONG:
+        return False  # A backfill may save no time.
     return may_backfill(context, joiner)
 
 

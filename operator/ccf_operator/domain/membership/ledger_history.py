@@ -1,8 +1,9 @@
 """This module plans how nodes start from a snapshot, and which node sends a joiner the ledger files that it lacks.
 
-A joiner starts from a snapshot in only four cases: the ledger is long, the primary itself started from a snapshot and
-so refuses joiners that start earlier (CCF facts §14.3), replaying an earlier service can abort the joiner (§14.7), or
-the joiner upgrades the network to a CCF version that needs a snapshot (`ccf/versions/upgrades.py`).
+In an open service, a joiner gets a fresh snapshot, and uses it unless it finds little to copy. It uses an older
+snapshot in only four cases: the ledger is long, the primary itself started from a snapshot and so refuses joiners that
+start earlier (CCF facts §14.3), replaying an earlier service can abort the joiner (§14.7), or the joiner upgrades the
+network to a CCF version that needs a snapshot (`ccf/versions/upgrades.py`).
 """
 
 from __future__ import annotations
@@ -18,20 +19,21 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import IN_A_SERVICE
-from ccf_operator.contract.stage_report import parse_report
+from ccf_operator.contract.stage_report import Report, parse_report
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, SendHistory
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_changes, own_pods
 from ccf_operator.domain.helper_pods.policy import Kind
 from ccf_operator.domain.image_versions import least_snapshot_of_joiners, safe_start_of_joiners
 from ccf_operator.domain.membership.backfill import backfill_source, receiving_pod, source_in_turn
+from ccf_operator.domain.membership.fresh_snapshots import fresh_snapshot_for_joiner
 from ccf_operator.domain.observation import PodView, annotation_on
 from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.quorum.service import is_pending
 from ccf_operator.domain.quorum.unheard_by_primary import is_lost
-from ccf_operator.domain.volumes.disk_space import known_ledger_bytes
+from ccf_operator.domain.volumes.ledger_length import LedgerLength, ledger_length
 from ccf_operator.domain.volumes.ledgers import damaged_volumes, is_known_damaged
-from ccf_operator.domain.volumes.snapshots import LARGE_LEDGER, least_snapshot
+from ccf_operator.domain.volumes.snapshots import least_snapshot, may_senders_fail
 from ccf_operator.model import names
 from ccf_operator.model.txid import TxID, recovered_tx_id
 
@@ -41,11 +43,10 @@ UNHEARD = timedelta(minutes=1)
 _LACKS_ONLY_SECOND_COPY = (Deferral.AWAITING_SECOND_COPY, Deferral.NO_SECOND_COPY)
 
 
-def is_ledger_short(context: ReadOnlyContext, target: NodeRecord) -> bool:
-    """Return whether the ledger of the primary `target` ends before any snapshot would save time."""
-    answers = context.answers(target)
-    least = least_snapshot(context.status, context.spec) or 0
-    return answers is not None and answers.state is not None and answers.state.last_signed_seqno < least
+def length_at_primary(context: ReadOnlyContext, leader: NodeAnswers | None) -> LedgerLength:
+    """Return the length of the ledger, including what the primary has just reported."""
+    signed = leader.state.last_signed_seqno if leader is not None and leader.state is not None else 0
+    return ledger_length(context.status, context.spec, signed)
 
 
 def history_for_joiner(
@@ -69,13 +70,17 @@ def _plan_snapshot(context: ReadOnlyContext, target: NodeRecord, spec: CCFNetwor
     required = max(answers.state.startup_seqno, least_snapshot_of_joiners(spec, context.status))
     if (safe_start := safe_start_of_joiners(spec, context.status)) and least is not None:
         least = min(least, safe_start)
+    # A joiner may become the primary. If it started from a snapshot, later joiners can depend on sender pods (rule 24).
+    may_use_fresh = least is not None and (required > 0 or not may_senders_fail(context.status))
+    fresh = fresh_snapshot_for_joiner(context, target) if may_use_fresh else None
     if required == 0 and (least is None or answers.state.last_signed_seqno < least):
-        return None
+        return LedgerHistory(fresh_snapshot=fresh) if fresh is not None else None
     return LedgerHistory(
         least_snapshot=required or least,
         # The primary should already have a snapshot that is at least this recent.
         recent_snapshot=max(safe_start, answers.state.last_signed_seqno - 2 * context.spec.snapshots.tx_count),
         required=required > 0,
+        fresh_snapshot=fresh,
     )
 
 
@@ -167,7 +172,7 @@ def is_copying_long_ledger(context: ReadOnlyContext, target: NodeRecord) -> bool
 
     The primary buffers in memory all entries that slow joiners have not received yet (CCF facts §14.5).
     """
-    if not _is_ledger_long(context, context.answers(target)):
+    if not _must_copy_in_turn(context, context.answers(target)):
         return False
     return any(
         _copies(context, record) for record in context.status.current_nodes() if record.join_target == target.name
@@ -181,8 +186,10 @@ def copying_joiners(context: ReadOnlyContext, leader: NodeAnswers, trusted: Set[
     trusted joiner that does not respond to the operator or to the primary is left out, so that it blocks no other
     joiner.
     """
-    if not _is_ledger_long(context, leader):
+    if not _must_copy_in_turn(context, leader):
         return frozenset()
+    if len(trusted) == 1 and length_at_primary(context, leader) is not LedgerLength.LONG:
+        return frozenset()  # One disk holds every commit, so a mere doubt must not keep a second node out.
     coming = (it for it in context.status.live_nodes() if it.command is Command.JOIN and it.joined_at is None)
     acks = leader.consensus.acks if leader.consensus is not None else {}
     unheard = {node for node, ack in acks.items() if is_lost(ack)}
@@ -190,21 +197,34 @@ def copying_joiners(context: ReadOnlyContext, leader: NodeAnswers, trusted: Set[
     counting = (
         it for it in staying if it.node_id not in trusted or (context.answers(it) and it.node_id not in unheard)
     )
-    return frozenset(it.node_id for it in counting if it.node_id is not None and not _has_snapshot(context, it))
+    return frozenset(it.node_id for it in counting if it.node_id is not None and not _has_little_to_copy(context, it))
 
 
-def _has_snapshot(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
+def _has_little_to_copy(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
+    """Return whether a joiner has a snapshot, found the ledger short, or has the entries of a recovery already."""
+    volume = context.status.volume(joiner.volume)
+    is_reused = joiner.generation > 0 and volume is not None and bool(volume.lineage) and not is_known_damaged(volume)
+    if joiner.attempt is not None and is_reused:
+        return True
+    report = _stage_report(context, joiner)
+    return report is not None and (report.snapshot is not None or report.short_ledger)
+
+
+def _stage_report(context: ReadOnlyContext, joiner: NodeRecord) -> Report | None:
     pod = context.pod(joiner)
     staged = pod.stage.terminated if pod is not None else None
-    report = parse_report(staged.message) if staged is not None else None
-    return report is not None and report.snapshot is not None
+    return parse_report(staged.message) if staged is not None else None
 
 
-def _is_ledger_long(context: ReadOnlyContext, leader: NodeAnswers | None) -> bool:
+def _must_copy_in_turn(context: ReadOnlyContext, leader: NodeAnswers | None) -> bool:
+    """Return whether the primary may lack the memory for two joiners that copy the whole ledger.
+
+    A recovery has measured the ledger, because its candidates have read it and nothing is written before it opens.
+    """
     if leader is None or leader.state is None:
         return False
-    has_many = leader.state.last_signed_seqno >= context.spec.snapshots.tx_count
-    return has_many or known_ledger_bytes(context.status) >= LARGE_LEDGER
+    length = length_at_primary(context, leader)
+    return length is LedgerLength.LONG or (length is LedgerLength.UNKNOWN and context.status.attempt is None)
 
 
 def _copies(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
@@ -214,6 +234,8 @@ def _copies(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
     after it was planned, unless a snapshot is available to it.
     """
     if joiner.stop is not None or joiner.joined_at is not None or is_pending(context, joiner):
+        return False
+    if _has_little_to_copy(context, joiner):
         return False
     answers = context.answers(joiner)
     if answers is None or answers.state is None:
@@ -227,7 +249,8 @@ def _is_snapshot_known(status: NetworkStatus, planned: LedgerHistory) -> bool:
     least, attempt = planned.least_snapshot or 0, status.attempt
     scrubbed = (volume.check.newest_snapshot for volume in status.volumes if volume.check is not None)
     started_from = (candidate.snapshot for candidate in (attempt.candidates if attempt is not None else ()))
-    return planned.required or any(seqno is not None and seqno >= least for seqno in (*scrubbed, *started_from))
+    is_promised = planned.required or planned.fresh_snapshot is not None
+    return is_promised or any(seqno is not None and seqno >= least for seqno in (*scrubbed, *started_from))
 
 
 def sender_changes(context: ReadOnlyContext) -> Iterator[Effect]:

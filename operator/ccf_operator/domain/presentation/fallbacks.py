@@ -5,10 +5,10 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation.message import listed
 from ccf_operator.domain.recovery.results import stage_report
+from ccf_operator.domain.volumes.ledger_length import LedgerLength, ledger_length
 from ccf_operator.domain.volumes.ledgers import is_known_damaged
 from ccf_operator.domain.volumes.snapshots import least_snapshot
 from ccf_operator.model import names
-from ccf_operator.model.txid import TxID
 
 _EXPLANATIONS = {
     Fallback.EXCLUSIVE_VOLUME: "replay the whole ledger, because the volumes are ReadWriteOncePod",
@@ -27,8 +27,8 @@ def fallback_of(context: ReadOnlyContext, record: NodeRecord) -> Fallback | None
     status = context.status
     report = stage_report(context.pod(record))
     survey = report.survey if report is not None else None
-    surveyed = survey.last_signed if survey is not None else None
-    if not _is_starting(record) or not _is_ledger_long(context, surveyed):
+    surveyed = survey.last_signed.seqno if survey is not None and survey.last_signed is not None else 0
+    if not _is_starting(record) or ledger_length(status, context.spec, surveyed) is not LedgerLength.LONG:
         return None
     candidate = status.attempt.candidate_of(record.name) if status.attempt is not None else None
     reused = status.volume(record.volume) if record.command is Command.JOIN else None
@@ -49,14 +49,6 @@ def _is_starting(record: NodeRecord) -> bool:
     """Return whether a node has yet to load an existing ledger. A backfill continues that after the node has joined."""
     has_started = record.serving or record.joined_at is not None or record.command is Command.START
     return not has_started or record.backfill is not None
-
-
-def _is_ledger_long(context: ReadOnlyContext, surveyed: TxID | None) -> bool:
-    """Return whether a snapshot would save time. `surveyed` is the end of the ledger that the node has found."""
-    mark = context.status.high_water_mark
-    end = mark.tx_id if mark is not None else surveyed
-    least = least_snapshot(context.status, context.spec) or context.spec.snapshots.tx_count
-    return end is not None and end.seqno >= least
 
 
 def describe_fallbacks(status: NetworkStatus) -> list[str]:

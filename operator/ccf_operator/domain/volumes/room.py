@@ -5,10 +5,17 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 
 from ccf_operator.api.status import NetworkStatus
-from ccf_operator.api.volume_status import VolumeRecord
+from ccf_operator.api.volume_status import LedgerCheck, VolumeRecord
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.nodes.termination import found_no_room
-from ccf_operator.domain.volumes.disk_space import VolumeUse, has_grown_since, known_ledger_bytes, last_measurement
+from ccf_operator.domain.volumes.disk_space import (
+    VolumeUse,
+    has_grown_since,
+    known_ledger_bytes,
+    last_measurement,
+    transactions_left,
+)
+from ccf_operator.domain.volumes.ledger_length import LedgerLength, ledger_length
 from ccf_operator.domain.volumes.snapshots import least_snapshot
 from ccf_operator.model.quantities import to_bytes
 
@@ -17,6 +24,9 @@ REMEMBERED = timedelta(hours=1)
 
 SPARED = 10
 """A node that has the ledger and a snapshot on its volume writes less than 1/SPARED of the ledger's size."""
+
+SNAPSHOTS_OF_ROOM = 4
+"""A snapshot for a joiner needs room for this many. A rollout takes several before a volume is measured again."""
 
 
 def missing_room(context: ReadOnlyContext, volume: VolumeRecord) -> int:
@@ -34,18 +44,24 @@ def missing_room(context: ReadOnlyContext, volume: VolumeRecord) -> int:
         return 0
     ledger = known_ledger_bytes(context.status)
     damaged = volume.check is not None and volume.check.damage is not None
-    mark = context.status.high_water_mark
-    # A shorter ledger may not have a snapshot yet.
-    is_long = mark is not None and mark.tx_id.seqno >= context.spec.snapshots.tx_count
-    if (attempt := context.status.attempt) is not None:  # Imported volumes have no high-water mark.
-        is_long = is_long or any(candidate.snapshot for candidate in attempt.candidates)
-    if not volume.lineage or damaged or least_snapshot(context.status, context.spec) is None or not is_long:
+    if not volume.lineage or damaged or not _expects_snapshot(context):
         written = ledger
     elif volume.service == context.status.service.public_key:
         written = ledger // SPARED
     else:  # The volume missed a recovery, so it has only the beginning of the ledger.
         written = max(ledger // SPARED, ledger - (measured.ledger_bytes or 0))
     return max(0, written - measured.free_bytes)
+
+
+def _expects_snapshot(context: ReadOnlyContext) -> bool:
+    """Return whether a joiner should find a snapshot. `stage` checks the space again once it knows."""
+    status = context.status
+    if least_snapshot(status, context.spec) is None:
+        return False
+    if status.attempt is not None and any(candidate.snapshot for candidate in status.attempt.candidates):
+        return True
+    # Imported volumes have no high-water mark, and may have come without snapshots.
+    return status.high_water_mark is not None and ledger_length(status, context.spec) is LedgerLength.LONG
 
 
 def _is_measurement_recent(status: NetworkStatus, volume: VolumeRecord, measured_at: datetime, now: datetime) -> bool:
@@ -61,6 +77,34 @@ def _is_measurement_recent(status: NetworkStatus, volume: VolumeRecord, measured
 def lacks_room(context: ReadOnlyContext, volume: VolumeRecord) -> bool:
     """Return whether a new node would run out of disk space on this volume."""
     return missing_room(context, volume) > 0
+
+
+def has_room_for_snapshot(context: ReadOnlyContext) -> bool:
+    """Return whether no measurement shows that one more snapshot could fill a volume. Every node stores a copy.
+
+    Until a scrub has seen a snapshot, the state may be as large as the ledger.
+    """
+    status = context.status
+    volumes = [volume for record in status.joined_nodes() if (volume := status.volume(record.volume)) is not None]
+    seen = (volume.check.snapshot_bytes or 0 for volume in volumes if volume.check is not None)
+    size = max(seen, default=0) or known_ledger_bytes(status)
+    for volume in volumes:
+        measured = last_measurement(volume)
+        if measured is None or measured.free_bytes is None or has_grown_since(context, volume, measured):
+            continue
+        if measured.free_bytes < SNAPSHOTS_OF_ROOM * size:
+            return False
+        if isinstance(measured, LedgerCheck) and _may_be_half_used(status, measured):
+            return False
+    return True
+
+
+def _may_be_half_used(status: NetworkStatus, check: LedgerCheck) -> bool:
+    """Return whether the transactions since a scrub may have used half of the space that was free then."""
+    mark, left = status.high_water_mark, transactions_left(check)
+    if mark is None or left is None or check.committed is None:
+        return False
+    return 2 * (mark.tx_id.seqno - check.committed.seqno) > left
 
 
 def size_for_replacements(context: ReadOnlyContext) -> str | None:

@@ -90,32 +90,6 @@ def test_one_snapshot_is_due_when_a_backup_waits_for_a_committed_transaction(
 
 
 @pytest.mark.parametrize(
-    ("phase", "committed", "proposed_after", "due"),
-    [
-        (RolloutPhase.STARTING_NODE, 100, None, True),
-        (RolloutPhase.STARTING_NODE, 100, 59, True),
-        (RolloutPhase.STARTING_NODE, 500, 60, False),
-        (RolloutPhase.STARTING_NODE, 99, None, False),
-        (RolloutPhase.WAITING, 100, None, False),
-        (RolloutPhase.COMPLETE, 100, None, False),
-    ],
-    ids=["none so far", "one before it", "once", "joiners copy all", "it would be old when needed", "it is over"],
-)
-def test_one_snapshot_is_due_when_a_rollout_starts_a_node(
-    phase: RolloutPhase, committed: int, proposed_after: int | None, due: bool
-) -> None:
-    own = OperatorMemberStatus(usable=True)
-    own.snapshot = ProposedSnapshot(at=at(proposed_after), committed="2.50") if proposed_after is not None else None
-    mark = HighWaterMark(tx_id=f"2.{committed}", service=OLD, seen_at=START)
-    made = Revision(image="ccf:7", command=spec().command, digest="d")
-    rollout = RolloutStatus(previous=made, to=made, total=3, phase=phase, started_at=at(60))
-    of = status(operator_member=own, high_water_mark=mark, rollout=rollout)
-    rolling = context(of, after=70, spec=spec(snapshots={"txCount": 100}))
-    assert is_snapshot_due(rolling, "a") is due
-    assert is_snapshot_wanted(rolling) or not due, "else it is withdrawn at once"
-
-
-@pytest.mark.parametrize(
     ("runs", "phase", "proposed_after", "found", "due"),
     [
         pytest.param("6.0.28", RolloutPhase.WAITING, None, {}, True, id="none so far"),

@@ -3,7 +3,7 @@ from typing import Any
 
 import pytest
 
-from ccf_operator.api.node_status import Command, NodeRecord, PodState, StopReason
+from ccf_operator.api.node_status import Command, LedgerHistory, NodeRecord, PodState, StopReason
 from ccf_operator.api.service_status import LedgerVersions
 from ccf_operator.api.status import JoinFailures, NetworkStatus
 from ccf_operator.api.volume_status import LedgerCheck, VolumeRecord
@@ -219,11 +219,11 @@ def test_volume_that_gets_another_try_is_no_longer_set_aside() -> None:
     assert [one.name for one in ctx.status.volumes if one.set_aside is not None] == ["v-1", "v-2"]
 
 
-@pytest.mark.parametrize(("last_signed", "waits"), [(99, False), (100, True)])
-def test_joiner_waits_while_another_copies_a_long_ledger(last_signed: int, waits: bool) -> None:
+@pytest.mark.parametrize(("fresh", "waits"), [(101, False), (None, True)])
+def test_joiner_waits_while_another_copies_a_long_ledger(fresh: int | None, waits: bool) -> None:
     joiner = planned_joiner(
-        status(A, record("j", join_target="a")),
-        answers={"a": answers("a", primary="a", last_signed=last_signed)},
+        status(A, record("j", join_target="a", history=LedgerHistory(least_snapshot=100, fresh_snapshot=fresh))),
+        answers={"a": answers("a", primary="a", last_signed=100)},
         spec=spec(snapshots={"txCount": 100}),
     )
     assert (joiner is None) is waits

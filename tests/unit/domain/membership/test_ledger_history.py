@@ -1,3 +1,4 @@
+import json
 from dataclasses import replace
 from typing import Any
 
@@ -16,8 +17,9 @@ from ccf_operator.domain.membership.ledger_history import (
     may_fetch_snapshot,
     sender_changes,
 )
-from ccf_operator.domain.observation import ContainerView, PodView, ReadProgress
-from ccf_operator.domain.volumes.snapshots import LARGE_LEDGER, least_snapshot_of_candidates
+from ccf_operator.domain.observation import ContainerView, PodView, ReadProgress, Terminated
+from ccf_operator.domain.volumes.ledger_length import LARGE_LEDGER
+from ccf_operator.domain.volumes.snapshots import least_snapshot_of_candidates
 from ccf_operator.model import labels, names
 from ccf_operator.model.txid import TxID
 from support.domain.given import (
@@ -312,7 +314,7 @@ def test_transfer_is_neither_started_nor_stopped_without_a_progress_report() -> 
     ("last_signed", "joiner", "said", "after", "expected"),
     [
         (100, {}, "PartOfNetwork", 999, True),
-        (99, {}, "PartOfNetwork", 999, False),
+        (99, {}, "PartOfNetwork", 999, True),
         (100, {}, None, 59, True),
         (100, {}, None, 60, False),
         (100, {}, "Pending", 0, False),
@@ -325,7 +327,7 @@ def test_transfer_is_neither_started_nor_stopped_without_a_progress_report() -> 
     ],
     ids=[
         "it does",
-        "a short one",
+        "few entries of unknown size",
         "it was just planned",
         "it is not heard",
         "it waits for the members",
@@ -372,10 +374,40 @@ def test_joiners_that_will_find_a_snapshot_start_concurrently(known: dict[str, A
 @pytest.mark.parametrize(("size", "expected"), [(LARGE_LEDGER - 1, False), (LARGE_LEDGER, True)])
 def test_ledger_with_few_large_entries_counts_as_long(size: int, expected: bool) -> None:
     measured = volume("v-a", room=StagedDiskSpace(at=START, generation=0, ledger_bytes=size))
+    of = status(LEADER, record("j", join_target="a"), volumes=[measured], attempt=attempt())
+    assert is_copying_long_ledger(context(of, answers=primary_answers(9), spec=SMALL), LEADER) is expected
+
+
+@pytest.mark.parametrize(("report", "expected"), [({}, True), ({"shortLedger": True}, False)])
+def test_unmeasured_ledger_is_copied_in_turn_unless_the_joiner_finds_it_short(report, expected):
+    staged = Terminated(0, "Completed", message=json.dumps({"version": 1, "outcome": "Staged", **report}))
     ctx = context(
-        status(LEADER, record("j", join_target="a"), volumes=[measured]), answers=primary_answers(9), spec=SMALL
+        status(LEADER, record("j", join_target="a")),
+        answers={**primary_answers(9), "j": answers("j")},
+        pods={"j": pod("j", stage=ContainerView(terminated=staged))},
     )
     assert is_copying_long_ledger(ctx, LEADER) is expected
+
+
+def test_joiners_of_a_service_that_has_never_opened_start_concurrently():
+    of = status(LEADER, record("j", join_target="a"), service=service(opened_at=None))
+    assert not is_copying_long_ledger(context(of, answers=primary_answers(9)), LEADER)
+
+
+@pytest.mark.parametrize(
+    ("last_signed", "generation", "damage", "expected"),
+    [
+        pytest.param(99, 1, None, False, id="young"),
+        pytest.param(500, 1, None, False, id="long"),
+        pytest.param(500, 1, "rot", True, id="its ledger is damaged"),
+        pytest.param(500, 0, None, True, id="a new volume"),
+    ],
+)
+def test_joiners_of_a_recovery_start_concurrently_on_their_old_volumes(last_signed, generation, damage, expected):
+    used = volume("v-j", check=LedgerCheck(at=START, generation=0, damage=damage))
+    joiner = record("j", join_target="a", attempt=1, generation=generation)
+    of = status(LEADER, joiner, volumes=[used], attempt=attempt(winner=chosen_node("a")))
+    assert is_copying_long_ledger(context(of, answers=primary_answers(last_signed), spec=SMALL), LEADER) is expected
 
 
 def test_joiner_that_started_from_a_snapshot_is_not_copying_a_long_ledger() -> None:

@@ -4,6 +4,7 @@ from typing import Any
 import pytest
 
 from ccf_operator.api.node_status import Command, NodeRecord
+from ccf_operator.api.service_status import HighWaterMark
 from ccf_operator.ccf.node_responses import Ack, NodeAnswers
 from ccf_operator.contract.stage_report import Outcome, Report, termination_message
 from ccf_operator.domain.draft import Draft
@@ -13,6 +14,7 @@ from ccf_operator.domain.membership.scaling import MembershipChanges, current_me
 from ccf_operator.domain.quorum.unheard_by_primary import UNHEARD_MS
 from ccf_operator.domain.steps.scaling import ensure_nodes
 from support.domain.given import (
+    OLD,
     answers,
     at,
     config,
@@ -49,10 +51,12 @@ def stops(ctx: Draft) -> dict[str, str]:
 
 
 def test_missing_nodes_are_planned_together() -> None:
-    ctx, _ = scale(ABC[:1], quorum("a"))
-    assert len(planned(ctx)) == 2
-    ctx, _ = scale(ABC[:1], quorum("a"), nodes=9)
-    assert len(planned(ctx)) == 8
+    for nodes in (3, 9):
+        mark = HighWaterMark(tx_id="2.20", service=OLD, seen_at=at(0))
+        alone = status(record("a", command=Command.START, ccf_version="ccf-7.0.34"), high_water_mark=mark)
+        ctx = context(alone, answers=quorum("a"), spec=spec(nodes=nodes))
+        ensure_nodes(ctx, view(ctx))
+        assert len(planned(ctx)) == nodes - 1
 
 
 def test_without_a_primary_nothing_is_planned() -> None:
@@ -62,12 +66,12 @@ def test_without_a_primary_nothing_is_planned() -> None:
 
 
 def test_existing_joiners_count_toward_the_desired_size() -> None:
-    ctx, _ = scale([ABC[0], record("j", join_target="a")], quorum("a"))
+    ctx, _ = scale([ABC[0], record("j", join_target="a")], {**quorum("a"), "j": pending("j")})
     assert len(planned(ctx)) == 1
 
 
 def test_members_are_asked_to_trust_a_replacement_and_remove_the_terminated_node() -> None:
-    dead = [*ABC[:2], record("c", ended=terminated())]
+    dead = [ABC[0], record("b", joined_at=at(0)), record("c", ended=terminated())]
     ctx, _ = scale(dead, quorum("a", "b", members="abc"), known=configuration("a", "b", "c"))
     assert len(planned(ctx)) == 1
     rows = {"a": "Trusted", "b": "Trusted", "c": "Trusted", "j": "Pending"}
@@ -84,7 +88,7 @@ def test_members_are_asked_to_trust_a_replacement_and_remove_the_terminated_node
     ("trusted", "tx_count", "from_snapshot", "silent", "expected"),
     [
         pytest.param("abc", 10, "", "", "d", id="both would copy a long ledger"),
-        pytest.param("abc", 10_000, "", "", "de", id="a short one"),
+        pytest.param("abc", 10_000, "", "", "d", id="or one of unknown size"),
         pytest.param("abc", 10, "e", "", "de", id="one starts from a snapshot"),
         pytest.param("abc", 10, "", "d", "e", id="the first is silent"),
         pytest.param("abcd", 10, "", "", "", id="the first is trusted, and has not caught up"),

@@ -37,7 +37,7 @@ def explain(*, least=10, snapshot=12, committed=20, storage=None, tried=None, jo
         attempt=None if joins_on else attempt(candidate("a", **tried or {})),
         high_water_mark=HighWaterMark(tx_id=f"2.{committed}", service=OLD, seen_at=START),
     )
-    report = json.dumps({**json.loads(stage_message("2.20")), "snapshot": snapshot})
+    report = json.dumps({**json.loads(stage_message(f"2.{committed}")), "snapshot": snapshot})
     pods = {"r-a": pod("r-a", stage=ended_container(0, message=report))} | {name: pod(name) for name in helpers}
     ctx = context(known, pods=pods, spec=spec(snapshots={"txCount": 10}, storage=storage or {}))
     node.fallback = fallback_of(ctx, node)

@@ -2647,15 +2647,19 @@ spec:
                 default: {}
                 properties:
                   circuitSize:
-                    description: From CCF 7.0.19, the amount of unwritten ledger data at which a node rejects requests. In
-                      older releases, the size of the ring buffer, which must be a power of two. CCF's default is 16MB.
+                    description: From CCF 7.0.19, the amount of unwritten ledger data at which a node rejects requests and
+                      entries. The default is an eighth of the node's memory limit, between 16MB and 256MB. It is 128MB without
+                      a limit, and 16MB while `nodes` is 1. In older releases, the size of the ring buffer, which must be
+                      a power of two, and defaults to 16MB.
                     type: string
                     maxLength: 16
                     x-kubernetes-validations:
                     - rule: self.matches(r'^[1-9][0-9]*(B|KB|MB|GB)$')
                       message: Use an integer with the unit B, KB, MB or GB, such as 5MB.
                   maxMsgSize:
-                    description: Maximum size of one ledger read and of one message between nodes. CCF's default is 64MB.
+                    description: Maximum size of one ledger read and of one message between nodes. The default is 64MB, but
+                      from CCF 7.0.19 it is 4GB for messages. A lower value can keep a node from catching up across large
+                      values.
                     type: string
                     maxLength: 16
                     x-kubernetes-validations:

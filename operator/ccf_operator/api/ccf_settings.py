@@ -220,12 +220,15 @@ class Memory(ApiModel):
 
     circuit_size: DataSize | None = Field(
         default=None,
-        description="From CCF 7.0.19, the amount of unwritten ledger data at which a node rejects requests. "
-        "In older releases, the size of the ring buffer, which must be a power of two. CCF's default is 16MB.",
+        description="From CCF 7.0.19, the amount of unwritten ledger data at which a node rejects requests and "
+        "entries. The default is an eighth of the node's memory limit, between 16MB and 256MB. It is 128MB without a "
+        "limit, and 16MB while `nodes` is 1. In older releases, the size of the ring buffer, which must be a power of "
+        "two, and defaults to 16MB.",
     )
     max_msg_size: DataSize | None = Field(
         default=None,
-        description="Maximum size of one ledger read and of one message between nodes. CCF's default is 64MB.",
+        description="Maximum size of one ledger read and of one message between nodes. The default is 64MB, but from "
+        "CCF 7.0.19 it is 4GB for messages. A lower value can keep a node from catching up across large values.",
     )
     max_fragment_size: DataSize | None = Field(
         default=None,

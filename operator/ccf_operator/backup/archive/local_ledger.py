@@ -85,8 +85,9 @@ class LocalLedger:
         survey = survey_entries(self.survey.verified, entries)
         start = FILE_HEADER
         content = bytes(FILE_HEADER) + entries
-        for (_, seqno), end, _, ends_chunk in entry_ends(BytesIO(content), start):
-            if not ends_chunk and end < len(content):
+        for entry in entry_ends(BytesIO(content), start):
+            end = entry.offset
+            if not entry.ends_chunk and end < len(content):
                 continue
             self._open_path.touch(mode=0o600)
             with self._open_path.open("r+b", buffering=0) as file:
@@ -94,8 +95,8 @@ class LocalLedger:
                 file.seek(self._open_size)
                 self._open_size += write_and_pace(file.fileno(), memoryview(content)[start:end])
             start = end
-            if ends_chunk:
-                self._close_chunk(seqno)
+            if entry.ends_chunk:
+                self._close_chunk(entry.tx_id.seqno)
         self.survey = survey
 
     def _close_chunk(self, seqno: int) -> None:

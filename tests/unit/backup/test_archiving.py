@@ -65,6 +65,19 @@ def test_signed_entries_that_an_election_discards_are_not_shipped(rig: Rig, monk
     assert rig.followed() == rig.commit
 
 
+def test_archive_follows_a_node_whose_disk_is_always_behind_its_commit(rig: Rig) -> None:
+    rig.step()
+    archived = []
+    for _ in range(40):
+        written = rig.write()
+        rig.commit = TxID(written.view, written.seqno + 4)  # The next call of `write` ends with this signature.
+        rig.step()
+        archived.append(rig.archiver.report().tx_id)
+    assert len(set(archived)) > 20
+    assert rig.followed() == rig.end
+    assert rig.archiver.report().error is None
+
+
 def test_chunk_renamed_after_the_listing_is_read_in_the_next_step(rig: Rig, monkeypatch: pytest.MonkeyPatch) -> None:
     rig.step()
     rig.write()

@@ -6,11 +6,12 @@ from concurrent.futures import Executor, Future
 from contextlib import suppress
 from math import inf
 from pathlib import Path
+from typing import NamedTuple
 
 from ccf_operator.backup.archive import rules
 from ccf_operator.backup.archive.auditing import Auditor
 from ccf_operator.backup.archive.claiming import describe_error
-from ccf_operator.backup.archive.live_ledger import NotWritten
+from ccf_operator.backup.archive.live_ledger import NotOnVolume, NotWritten
 from ccf_operator.backup.archive.log import Moved
 from ccf_operator.backup.archive.log_writer import LogWriter
 from ccf_operator.backup.archive.records import ArchiveDamaged, Record
@@ -40,6 +41,13 @@ _STUCK_AFTER = 60.0
 _RACES = (NotWritten, Moved, FileNotFoundError)
 
 
+class _Commit(NamedTuple):
+    """A commit that the node reported, and when the archiver asked for it."""
+
+    tx_id: TxID
+    read_at: float
+
+
 class Archiver:
     """Ships what `read_commit` reports. Slow work that must not delay segments runs in `background`."""
 
@@ -60,6 +68,7 @@ class Archiver:
         self._current_at, self._is_current, self._due_at = clock(), False, -inf
         self._auditor = Auditor(volume, order.generation, say, clock)
         self._last_shipper: Shipper | None = None
+        self._unwritten: _Commit | None = None
         self._open(None)
 
     def _open(self, known: Record | None) -> None:
@@ -143,12 +152,25 @@ class Archiver:
             self._order, self._volume, self._store, self.log, self._clock, self._last_shipper
         )
         self._shipper = self._last_shipper = shipper
-        shipper.ship(commit, self._after_chunk)
-        self._current_at, self._is_current, self._due_at = started, True, started + self._order.interval
+        read_at = self._ship(shipper, _Commit(commit, started)).read_at
+        self._current_at, self._is_current, self._due_at = read_at, True, read_at + self._order.interval
         survey, closed = shipper.survey, shipper.indexer.seqno
         self._start("upload a snapshot", lambda: self._upload_snapshot(shipper, survey, closed))
         self._start("delete old records", self.log.compact)
         self._start("check the archive", lambda: self._auditor.audit(shipper, self._store))
+
+    def _ship(self, shipper: Shipper, latest: _Commit) -> _Commit:
+        """Extend the archive, and return the commit at which it ends.
+
+        A commit that the volume lacks stays the goal. While clients write, a slow disk never has the latest one.
+        """
+        goal, self._unwritten = self._unwritten or latest, None
+        try:
+            shipper.ship(goal.tx_id, self._after_chunk)
+        except NotOnVolume:
+            self._unwritten = goal
+            raise
+        return goal
 
     def _after_chunk(self, name: str) -> None:
         self._say("stored", file=name)

@@ -18,6 +18,10 @@ PIECE = 2 << 20
 
 
 class NotWritten(Exception):
+    """The node or its volume does not have what the archive needs yet."""
+
+
+class NotOnVolume(NotWritten):
     """The volume does not have a transaction yet. CCF can report a commit before it writes it."""
 
 
@@ -70,7 +74,7 @@ class LiveLedger:
                 del self.files[file.first]
 
     def require(self, commit: TxID) -> None:
-        """Raise NotWritten unless the volume has this transaction.
+        """Raise NotOnVolume unless the volume has this transaction.
 
         Until then, the files can hold validly signed entries that an election has discarded. Afterwards, all entries up
         to the commit are final.
@@ -79,7 +83,7 @@ class LiveLedger:
         file, offset = self._locate(commit.seqno)
         with file.path.open("rb") as opened:
             if not any(entry.tx_id == commit for entry in entry_ends(opened, offset)):
-                raise NotWritten(f"The volume does not have transaction {commit}.")
+                raise NotOnVolume(f"The volume does not have transaction {commit}.")
         self.refresh()
 
     def read(self, first: int, limit: float) -> bytes:
@@ -104,6 +108,6 @@ class LiveLedger:
         """Return the file that should have an entry, and the offset of that entry or of an earlier one."""
         first = max((it for it, file in self.files.items() if it <= seqno <= (file.last or seqno)), default=None)
         if first is None:
-            raise NotWritten(f"The volume has no ledger file with seqno {seqno}.")
+            raise NotOnVolume(f"The volume has no ledger file with seqno {seqno}.")
         read_first, read_seqno, offset = self._read_to
         return self.files[first], offset if read_first == first and read_seqno < seqno else FILE_HEADER

@@ -4,6 +4,7 @@ Entries are signed by default. The model is independent of the operator's decisi
 """
 
 import hashlib
+import math
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from functools import cache
@@ -159,6 +160,8 @@ class Process:
     """The response delay in seconds."""
     gets: int = 10**6
     """The maximum number of entries that it receives."""
+    lags_by: float = 0.0
+    """The seconds that an entry takes to reach it. While clients write, it is then never level with the primary."""
     never_arrives: bool = False
     """Whether its join requests are lost, although the operator reaches it."""
     side: int = 0
@@ -328,9 +331,14 @@ class Ccf:
     def __init__(self) -> None:
         self.processes: dict[str, Process] = {}
         self.written = 0
+        self.clock = 0.0
+        self._written_at: dict[str, float] = {}
+        """The clock when each entry was created."""
         self.rows_gone: set[str] = set()
         self.next_joiners_get: list[int] = []
         """The maximum number of entries that each of the next joiners receives."""
+        self.next_joiners_lag: list[float] = []
+        """The value of `lags_by` for each of the next joiners."""
         self.next_joiners_arrive: list[bool] = []
         """Whether the requests of each of the next joiners reach their target."""
         self.always_reports_state = False
@@ -364,6 +372,8 @@ class Ccf:
         process = Process(pod, [], disk, target=target, certificate=certificate, version=self.version)
         if self.next_joiners_get:
             process.gets = self.next_joiners_get.pop(0)
+        if self.next_joiners_lag:
+            process.lags_by = self.next_joiners_lag.pop(0)
         if self.next_joiners_arrive:
             process.never_arrives = not self.next_joiners_arrive.pop(0)
         self.processes[pod] = process
@@ -376,7 +386,9 @@ class Ccf:
 
     def _new(self, what: str) -> str:
         self.written += 1
-        return f"{what} {self.written}"
+        name = f"{what} {self.written}"
+        self._written_at[name] = self.clock
+        return name
 
     # Consensus and replication
 
@@ -403,6 +415,7 @@ class Ccf:
 
     def tick(self, seconds: float = 0) -> None:
         """Advance one step: primaries step down, nodes hold elections, joiners register, and logs replicate."""
+        self.clock += seconds
         for process in list(self.processes.values()):
             process.unwritten = 0
             if process.leads:
@@ -465,15 +478,25 @@ class Ccf:
             if follower.rejects_entries:
                 follower.view, follower.primary, follower.leads = leader.view, None, False
                 continue
-            follower.take(accepted[: follower.gets])
+            arrived = min(follower.gets, self._arrived(follower, leader.log))
+            follower.take(accepted[:arrived])
             served.add(follower.pod)
-            follower.logs_refusals = len(accepted) < min(len(leader.log), follower.gets)
+            follower.logs_refusals = len(accepted) < arrived
             follower.view, follower.primary, follower.leads = leader.view, leader.node_id, False
         self._commit(leader)
         leader.acks = self._acks(leader)
         for follower in reached:
             if follower.primary == leader.node_id and (follower.pod in served or follower.log == leader.log):
                 follower.commit = max(follower.commit, min(leader.commit, len(signed_part(follower.log))))
+
+    def _arrived(self, follower: Process, log: Log) -> int:
+        """Return how many entries of the primary's log a follower already has, or has had the time to receive."""
+        count, own, sent_by = len(log), follower.log, self.clock - follower.lags_by
+        while count and self._written_at.get(log[count - 1].what, -math.inf) > sent_by:
+            if own[count - 1 : count] == [log[count - 1]]:
+                break
+            count -= 1
+        return count
 
     def _acks(self, process: Process) -> dict[str, Ack]:
         """Return an entry for every other node in the active configurations. Only a primary receives replies."""

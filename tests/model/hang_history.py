@@ -110,7 +110,7 @@ class HangHistory(ScrubbedHistory):
 
     def _progress(self) -> object:
         pods = [(pod.uid, pod.machine, pod.deleting, pod.terminal) for pod in self.cluster.pods.values()]
-        return pods, self.ccf.written, len(self.ccf.processes)
+        return pods, self.ccf.written - self.steady_writes, len(self.ccf.processes)
 
     def open_recovered_service(self) -> None:
         """Sign as agents do: through the members' Service, and only while no Service leads to an earlier service."""

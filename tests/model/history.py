@@ -53,6 +53,7 @@ from model.ccf_model import (
     Entry,
     Process,
     digest,
+    last_tx_id,
     status_of,
 )
 from model.checks import member_endpoint
@@ -116,6 +117,10 @@ class History:
         self.consortium = Consortium()
         self.lists_nodes = True
         """Whether requests for the node table succeed."""
+        self.has_steady_writes = False
+        """Whether a client writes whenever time passes, and during each poll of the primary."""
+        self.steady_writes = 0
+        """The number of entries that this client has added."""
         self.status = NetworkStatus()
         self.committed: dict[int, Entry] = {}
         """The entries that clients saw committed, by seqno."""
@@ -262,6 +267,10 @@ class History:
             found = "12345678" if pod.impostor else process.node_id[:8]
             return NodeAnswers(impostor=True, problem=f"expected node {known[:8]}, found node {found}")
         answers = self._slow_poll_result(process) or self.ccf.answers(process)
+        if self.has_steady_writes and answers.commit is not None and process is self.leader():
+            # A poll reads /node/commit after the signature in /node/state and the acknowledgements in /node/consensus.
+            self._write_steadily()
+            answers = replace(answers, commit=last_tx_id(process.log[: process.commit]))
         if not self.lists_nodes:
             answers = replace(answers, nodes=())
         is_read = answers.network is not None and (record is None or record.platform is None)
@@ -520,6 +529,8 @@ class History:
         if had_claims:
             self._record_last_claim()
         self.ccf.tick(seconds)
+        if self.has_steady_writes:
+            self._write_steadily()
         self.check()
 
     def settle(self, passes: int = 80) -> None:
@@ -564,6 +575,11 @@ class History:
         self.ccf.write(leader, followers)
         self.record_committed(leader)
         self.check()
+
+    def _write_steadily(self) -> None:
+        before = self.ccf.written
+        self.write()
+        self.steady_writes += self.ccf.written - before
 
     def rekey(self, *, races: bool = True) -> None:
         """Rekey an open service while a client writes. The plugin refuses that on a sole node with several workers."""
@@ -855,7 +871,8 @@ class History:
                     self.cluster.rebind(volume)
 
     def heal(self) -> None:
-        """Repair every temporary fault."""
+        """Repair every temporary fault, and stop the steady writes."""
+        self.has_steady_writes = False
         self.cut_off_since = None
         self.refused = frozenset()
         self.admission.repair()
@@ -882,10 +899,11 @@ class History:
             process.frozen = process.mute = process.slow = False
             process.drops_incoming = process.drops_outgoing = process.rejects_entries = False
             process.has_too_many_uncommitted = process.has_write_backlog = False
-            process.answers_after = 0.0
+            process.answers_after = process.lags_by = 0.0
             process.side = 0
             process.gets, process.never_arrives = 10**6, False
         self.ccf.next_joiners_get.clear()
+        self.ccf.next_joiners_lag.clear()
         self.ccf.next_joiners_arrive.clear()
         for volume in self.cluster.claims:
             self.cluster.drain(volume)

@@ -9,7 +9,7 @@ from ccf_operator.api.decision import Action
 from ccf_operator.api.required_action import ActionKind
 from ccf_operator.api.status import Phase
 from ccf_operator.model.names import NODE_PORT, OPERATOR_PORT
-from histories.hangs.hang_events import reconnect
+from histories.hangs.hang_events import SHORT_LAG, reconnect
 from histories.service.load_events import end_overload
 from histories.service.power_events import UNSYNCED
 from model.checks.hang_invariants import commits, is_stalled_by_rekey, participants
@@ -46,6 +46,7 @@ def _repair_other_faults(history: HangHistory) -> None:
     history.cluster.sticks.clear()
     history.free_stuck()
     history.ccf.next_joiners_get.clear()
+    history.ccf.next_joiners_lag = [lag for lag in history.ccf.next_joiners_lag if lag <= SHORT_LAG]
     end_overload(history)
     for machine in history.cluster.machines.values():
         machine.cordoned = False

@@ -8,6 +8,9 @@ from histories.service.power_events import UNSYNCED
 from model.checks.hang_invariants import participants
 from model.hang_history import WAIT, HangHistory
 
+SHORT_LAG, LONG_LAG = 1.0, 90.0
+"""The seconds by which a healthy follower, and one that cannot keep up, trail the primary."""
+
 
 def _on_working_node(act):
     """Prefer a node without a fault, so that faults add up."""
@@ -98,6 +101,20 @@ def _hang_newest(history, pick, how):
 def _stall_joiners(history, pick, how):
     """The next one to three joiners acknowledge a few entries, and then accept no more."""
     history.ccf.next_joiners_get = [1 + pick % 3] * (1 + how % 3)
+
+
+def _write_steadily(history, pick, how):
+    """Clients write from now on. One backup lags a little unless `pick` is odd, and so do all later joiners."""
+    history.has_steady_writes = True
+    history.ccf.next_joiners_lag = [SHORT_LAG] * 20
+    backups = [pod.process for pod in history.processes() if not pod.process.leads]
+    if backups and pick % 2 == 0:
+        backups[how % len(backups)].lags_by = SHORT_LAG
+
+
+def _slow_down_joiners(history, pick, how):
+    """The next one or two joiners follow the primary, but stay far behind while clients write."""
+    history.ccf.next_joiners_lag[:0] = [LONG_LAG] * (1 + how % 2)
 
 
 def _run_until(has_happened):
@@ -205,6 +222,8 @@ _HANDLERS = {
     "flap": _flap,
     "hang newest": _hang_newest,
     "stall joiners": _stall_joiners,
+    "steady writes": _write_steadily,
+    "slow joiners": _slow_down_joiners,
     "cut all off": _cut_all_off,
     "declare majority lost": _declare_majority_lost,
 }

@@ -117,6 +117,14 @@ def _burst(random: Random) -> list[tuple[str, ...]]:
     return [("burst",), fault, ("burst",), ("burst", "exit", "end hangs", "run"), ("run briefly",)]
 
 
+def _in_use(random: Random, nodes: int) -> list[tuple[str, ...]]:
+    """Return a plot in which nodes are replaced or recovered while clients write and followers lag."""
+    start, fault = [("steady writes",), ("slow joiners", "write", "write")], ("exit", "new image", "replace", *HANGS)
+    repair = [fault, ("until joiner", "run"), ("run", "exit", "crash operator", "miss answer", "time"), ("run",)]
+    recovery = [*[("exit",)] * (nodes // 2 + 1), ("until winner", "run"), ("run", "exit", "new image")]
+    return [*start, *random.choice([repair, repair, recovery])]
+
+
 def _rekey(random: Random, nodes: int) -> list[tuple[str, ...]]:
     """Return a plot in which a rekey races with a write, and another fault precedes, meets or follows its stall."""
     fault, moment = ("exit", "new image", "slow", "crash operator", *HANGS), ("pass", "run briefly", "until stop")
@@ -160,6 +168,8 @@ def script_of(seed: int) -> Script:
         plot = _burst(random)
     if seed % 20 in (16, 18):
         plot = _rekey(random, setup.nodes)
+    if seed % 20 in (9, 10):
+        plot = _in_use(random, setup.nodes)
     if random.random() < 0.25:
         plot += [("run",), *_random_plot(random, setup.nodes)]
     for _ in range(random.randrange(4)):

@@ -14,6 +14,7 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import LeadershipState
 from ccf_operator.cli.cluster.network import Network, Pod
+from ccf_operator.cli.cluster.node_lags import node_lags
 from ccf_operator.cli.cluster.service_health import ServiceHealth, service_health
 from ccf_operator.cli.cluster.staleness import Difference, Staleness
 from ccf_operator.cli.display.formatting import by_number, since
@@ -66,17 +67,21 @@ def _table(
     zones = {record.name: record.machine.zone for record in shown if record.machine and record.machine.zone}
     zone_column = ("zone",) if zones else ()
     rows = Rows("node", "role", "state", KUBERNETES_NODE, *zone_column, "commit", "lag", network=network.name)
-    lags = _lags(network.status, node_answers) if staleness is None else {}
+    lags = node_lags(network.status, node_answers) if staleness is None else {}
     for record in shown:
-        answers = node_answers.get(record.name)
+        answers, lag = node_answers.get(record.name), lags.get(record.name)
+        if staleness is None:
+            state = _state(record, answers, health, now, lag)
+        else:
+            state = _observed(record, answers, staleness, now)
         rows.add(
             record.name,
             _role(record, answers),
-            _state(record, answers, health, now) if staleness is None else _observed(record, answers, staleness, now),
+            state,
             record.machine.name if record.machine else "–",
             *(zones.get(record.name, "–") for _ in zone_column),
             str(answers.commit) if answers and answers.commit else "–",
-            str(lags.get(record.name, "–")),
+            "–" if lag is None else str(lag),
         )
     for pod in network.foreign_pods:
         rows.add(pod.name, "–", _foreign_state(network, pod), pod.machine or "–", *["–"] * (len(zone_column) + 2))
@@ -101,7 +106,9 @@ def _role(record: NodeRecord, answers: NodeAnswers | None) -> str:
     return "–"
 
 
-def _state(record: NodeRecord, answers: NodeAnswers | None, health: ServiceHealth, now: datetime) -> Text:
+def _state(
+    record: NodeRecord, answers: NodeAnswers | None, health: ServiceHealth, now: datetime, lag: int | None = None
+) -> Text:
     if record.ended is not None:
         code = f" ({record.ended.exit_code})" if record.ended.exit_code is not None else ""
         return Text(f"terminated{code} {since(record.ended.at, now)} ago", style="bad")
@@ -116,6 +123,8 @@ def _state(record: NodeRecord, answers: NodeAnswers | None, health: ServiceHealt
         return Text("unresponsive", style="warn")
     if answers is not None and answers.awaited:
         return _NOT_CHECKED
+    if lag and record.joined_at is None:
+        return Text("catching up", style="busy")
     return _progress(record, answers, health)
 
 
@@ -146,26 +155,6 @@ def _observed(record: NodeRecord, answers: NodeAnswers | None, staleness: Stalen
     if answers.awaited:
         return _NOT_CHECKED
     return Text("responds") if answers.reached else Text("unresponsive", style="warn")
-
-
-def _lags(status: NetworkStatus, node_answers: Mapping[str, NodeAnswers]) -> Mapping[str, int]:
-    """Return how many commits each node is behind the others of its service.
-
-    The result is empty without a quorum, because a node that does not respond may be ahead of all that do. Candidates
-    have no lag until one is chosen, because each runs its own service.
-    """
-    if status.attempt is not None and status.attempt.winner is not None:
-        service: str | None = status.attempt.winner.public_key
-    elif service_health(status) is ServiceHealth.UP:
-        service = status.service.public_key
-    else:
-        return {}
-    commits = {
-        name: answers.commit.seqno
-        for name, answers in node_answers.items()
-        if answers.commit is not None and answers.network is not None and answers.network.service_key == service
-    }
-    return {name: max(commits.values()) - seqno for name, seqno in commits.items()}
 
 
 def _is_from_earlier_network(network: Network, pod: Pod) -> bool:

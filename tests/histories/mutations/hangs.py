@@ -504,4 +504,22 @@ MUTATIONS = (
             {"nodes": 1, "spec": {}, "expected": True},
         ),
     ),
+    Mutation(
+        11,
+        "a joiner must be level with the latest commit",
+        "domain.membership.catching_up.RECENT_MARK",
+        timedelta(seconds=-1),
+        UnitTest(
+            "histories.hangs.test_steady_writes",
+            "test_new_nodes_catch_up_while_clients_write",
+            {"cause": "rollout", "lag": 1.0},
+        ),
+    ),
+    Mutation(
+        11,
+        "a joiner counts without the commits from before it was trusted",
+        "domain.membership.catching_up.trusted_at",
+        lambda *_: 0,
+        UnitTest("unit.domain.membership.test_catching_up", "test_node_past_the_mark_also_needs_its_own_trust"),
+    ),
 )

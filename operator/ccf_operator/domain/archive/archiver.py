@@ -22,10 +22,9 @@ from ccf_operator.domain.helper_pods.outcome import classify
 from ccf_operator.domain.helper_pods.policy import ARCHIVE_RETRY, Kind
 from ccf_operator.domain.nodes.ledger_sources import is_known_as_damaged, primary_of
 from ccf_operator.domain.observation import PodView
+from ccf_operator.domain.quorum.service import REPLICATION
 from ccf_operator.model import names
 
-REPLICATION = timedelta(seconds=2)
-"""How long a healthy node may take to learn of a commit."""
 QUOTA_PAUSE = timedelta(minutes=2)
 """How long the archiver leaves its quota to a missing node. If the node still does not fit, archiving continues."""
 

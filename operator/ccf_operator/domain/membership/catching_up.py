@@ -25,11 +25,11 @@ def has_caught_up(context: ReadOnlyContext, observed: ServiceView, record: NodeR
         return False
     if record.name == observed.primary:
         return True
-    ack, trusted_at = observed.ack_of(record.node_id), _trusted_at(observed, record)
-    return ack is not None and trusted_at is not None and ack.seqno >= max(trusted_at, recent)
+    ack, trust = observed.ack_of(record.node_id), trusted_at(observed, record)
+    return ack is not None and trust is not None and ack.seqno >= max(trust, recent)
 
 
-def _trusted_at(observed: ServiceView, record: NodeRecord) -> int | None:
+def trusted_at(observed: ServiceView, record: NodeRecord) -> int | None:
     """Return the seqno of the first active configuration with the node. The node was trusted there or earlier."""
     return min((config.seqno for config in observed.configs if record.node_id in config.nodes), default=None)
 

@@ -23,6 +23,7 @@ from ccf_operator.domain.presentation.failed_nodes_advice import (
     advise_on_stopping_nodes,
     describe_removed_nodes,
 )
+from ccf_operator.domain.presentation.lag_advice import advise_on_lag, describe_lags
 from ccf_operator.domain.presentation.loss_summary import describe_last_recovery
 from ccf_operator.domain.presentation.machine_advice import advise_replacement
 from ccf_operator.domain.presentation.message import (
@@ -69,6 +70,7 @@ def running(context: ReadOnlyContext, service: ServiceView, membership: Membersh
         describe_problems(context, nodes),
         describe_excluded(context, excluded),
         describe_removed_nodes(context),
+        describe_lags(context, service),
         describe_backfills(status),
         describe_rollout(status.rollout),
         None if is_stopped_by_joiners(context) else describe_join_failures(status),
@@ -82,6 +84,7 @@ def running(context: ReadOnlyContext, service: ServiceView, membership: Membersh
         or advise_on_silent_joiners(context)
         or advise_on_silent_nodes(context)
         or advise_replacement(context, excluded, service.primary)
+        or advise_on_lag(context, service)
         or ask_to_remove_rows(context, membership)
     )
 

@@ -27,6 +27,8 @@ from ccf_operator.model.txid import TxID
 
 MARK_INTERVAL = timedelta(seconds=5)
 """The minimum time between updates of a healthy service's high-water mark. A busy service commits constantly."""
+REPLICATION = timedelta(seconds=2)
+"""How long a healthy node may take to learn of a commit."""
 CONFIRMATIONS_PER_RPO = 10
 """How many times the mark is confirmed within the RPO of a standing approval. Each time writes the status."""
 

@@ -59,7 +59,7 @@ from ccf_operator.domain.rollout.revisions import (
     revision_of,
     wanted_revision,
 )
-from ccf_operator.domain.rollout.unhealthy_nodes import is_unhealthy_for_long
+from ccf_operator.domain.rollout.unhealthy_nodes import is_lagging, is_unhealthy_for_long
 from ccf_operator.domain.rollout.unverified_volumes import describe_unverified, unverified_new_nodes
 from ccf_operator.domain.security_policy import describe_unusable_policy, has_usable_policy
 from ccf_operator.domain.spec_digests import pod_spec_digest
@@ -193,9 +193,11 @@ def _in_pending_pods(context: ReadOnlyContext) -> list[NodeRecord]:
 def _is_catching_up(context: ReadOnlyContext, record: NodeRecord) -> bool:
     """Return whether the rollout waits for a trusted node to catch up.
 
-    It does not wait for a node that makes no progress, because that node would block its own replacement.
+    It does not wait for a node that makes no progress, or that lags and is listed in `spec.rollout.replace`. Such a
+    node would block its own replacement.
     """
-    return record.joined_at is None and not is_unhealthy_for_long(context, record)
+    is_given_up = is_lagging(record) and record.name in context.spec.rollout.replace
+    return record.joined_at is None and not (is_given_up or is_unhealthy_for_long(context, record))
 
 
 def suspended_rollout(status: NetworkStatus) -> RolloutStatus | None:

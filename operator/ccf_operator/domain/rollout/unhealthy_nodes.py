@@ -11,16 +11,19 @@ from ccf_operator.api.rollout_status import RolloutPhase
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.context import ReadOnlyContext
+from ccf_operator.domain.membership.catching_up import has_caught_up
 from ccf_operator.domain.membership.scaling import current_membership
 from ccf_operator.domain.nodes.ledger_sources import present_check, uncompared_volumes
-from ccf_operator.domain.quorum.node_verdict import has_failed
+from ccf_operator.domain.quorum.node_verdict import has_failed, is_behind
 from ccf_operator.domain.quorum.quorum_loss import majority
-from ccf_operator.domain.quorum.service import ServiceView
+from ccf_operator.domain.quorum.service import REPLICATION, ServiceView
 from ccf_operator.domain.volumes.ledgers import damaged_volumes
 from ccf_operator.model.durations import Duration
 
 REPLACED_AFTER = timedelta(minutes=10)
 """How long a node may be unhealthy. This is longer than a burst of writes or the loading of a large snapshot."""
+PROGRESS_WITHIN = REPLACED_AFTER / 2
+"""How long a lagging node has to reduce its lag before the status advises a step."""
 REPLACE_AGAIN_AFTER = timedelta(days=1)
 """How long an unhealthy node stays if it replaced another unhealthy node. The cause is then probably elsewhere."""
 
@@ -62,12 +65,30 @@ def judge_health(context: ReadOnlyContext, observed: ServiceView) -> Iterator[tu
         found = None
         if record.volume in damaged and has_intact_source(context.status, leader):
             found = Unhealthy(reason=UnhealthyReason.LEDGER_DAMAGED, since=context.now)
-        elif node in membership.behind:
-            lag = leader.commit.seqno - leader.consensus.acks[node].seqno
+        elif _lacks_commits(context, observed, record) and (is_lagging(record) or not _is_mark_new(context)):
+            lag = max(0, leader.commit.seqno - leader.consensus.acks[node].seqno)
             found = Unhealthy(reason=UnhealthyReason.LAGGING, since=context.now, lag=lag)
         elif record in skewed:
             found = Unhealthy(reason=UnhealthyReason.CLOCK_SKEWED, since=context.now)
         yield record, _continued(record.unhealthy, found, context.now)
+
+
+def _lacks_commits(context: ReadOnlyContext, observed: ServiceView, record: NodeRecord) -> bool:
+    """Return whether a node has fallen behind, or is a joiner that has yet to catch up."""
+    if record.joined_at is None and observed.ack_of(record.node_id) is not None:
+        return not has_caught_up(context, observed, record)
+    return is_behind(context, observed, record.node_id)
+
+
+def _is_mark_new(context: ReadOnlyContext) -> bool:
+    """Return whether even a healthy node may still lack the high-water mark."""
+    mark = context.observation.status.high_water_mark
+    return mark is not None and abs(context.now - mark.seen_at) < REPLICATION
+
+
+def is_lagging(record: NodeRecord) -> bool:
+    """Return whether a node lacked committed transactions when it last followed the primary."""
+    return record.unhealthy is not None and record.unhealthy.reason is UnhealthyReason.LAGGING
 
 
 def has_intact_source(status: NetworkStatus, leader: NodeAnswers) -> bool:
@@ -176,8 +197,8 @@ def _continued(before: Unhealthy | None, found: Unhealthy | None, now: datetime)
     """Return the health problem to record. The timer restarts if a lagging node has reduced its lag.
 
     `before` is the recorded problem, and `found` is the current one. The timer is the problem's `since` field. It
-    restarts only after half of `REPLACED_AFTER` has passed, because each restart is a status write.
+    restarts only after `PROGRESS_WITHIN` has passed, because each restart is a status write.
     """
     if before is None or found is None or before.reason is not found.reason:
         return found
-    return found if found.lag < before.lag and now - before.since >= REPLACED_AFTER / 2 else before
+    return found if found.lag < before.lag and now - before.since >= PROGRESS_WITHIN else before

@@ -55,7 +55,6 @@ def test_node_has_caught_up(case: Case) -> None:
     [
         pytest.param(Case(acknowledged=199), id="behind without a mark"),
         pytest.param(Case(acknowledged=149, mark=150), id="below the mark"),
-        pytest.param(Case(acknowledged=99, mark=90), id="past the mark but not past its own trust"),
         pytest.param(Case(acknowledged=99, commit="2.90"), id="a new primary does not know the latest commit"),
         pytest.param(Case(acknowledged=150, mark=110, mark_of=NEW), id="past the mark of another service"),
         pytest.param(Case(acknowledged=150, mark=110, mark_age=3600), id="past a mark from before a long absence"),
@@ -65,3 +64,8 @@ def test_node_has_caught_up(case: Case) -> None:
 )
 def test_node_has_not_caught_up(case: Case) -> None:
     assert not is_caught_up(case)
+
+
+def test_node_past_the_mark_also_needs_its_own_trust() -> None:
+    """Its snapshot can be newer than the mark, and still lack commits from before it was trusted."""
+    assert not is_caught_up(Case(acknowledged=99, mark=90))

@@ -168,7 +168,7 @@ def script_of(seed: int) -> Script:
         plot = _burst(random)
     if seed % 20 in (16, 18):
         plot = _rekey(random, setup.nodes)
-    if seed % 20 in (9, 10):
+    if seed % 20 in (10, 17):
         plot = _in_use(random, setup.nodes)
     if random.random() < 0.25:
         plot += [("run",), *_random_plot(random, setup.nodes)]

@@ -11,6 +11,7 @@ from ccf_operator.ccf.versions.version import CCFVersion
 from ccf_operator.domain.governance.snapshots import LEAST
 from ccf_operator.model import labels, names
 from ccf_operator.model.txid import TxID
+from ccf_operator.stage import fresh_snapshot
 from integration.ledger_checks import verified
 from integration.manifests import VERSION
 from integration.objects import until
@@ -134,6 +135,12 @@ async def test_operator_without_a_member_requests_timed_snapshots_from_the_prima
     await until("the snapshot is made", snapshot_exists)
 
 
+@pytest.fixture
+def large_ledger(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Make any ledger too large for a joiner to download before it starts."""
+    monkeypatch.setattr(fresh_snapshot, "FEW_BYTES", 0)
+
+
 async def add_node_whose_backfill_waits(world: World) -> Raw:
     """Open a network, and add a fourth node on a new volume. Return its record after it has caught up."""
     await world.operator()
@@ -156,6 +163,7 @@ async def add_node(world: World) -> Raw:
 
 
 @pytest.mark.extended
+@pytest.mark.usefixtures("large_ledger")
 async def test_new_node_joins_without_a_sender_if_the_ledger_is_known_to_fit_its_volume(world: World) -> None:
     await world.operator()
     await world.open(snapshots=EVERY_10, pods={"hostSpread": "Preferred"}, storage={"scrubInterval": "1s"})
@@ -178,6 +186,7 @@ def recoverable(watch: NetworkWatch) -> str:
     return str(next(one["reason"] for one in watch.status["conditions"] if one["type"] == "Recoverable"))
 
 
+@pytest.mark.usefixtures("large_ledger")
 async def test_new_node_counts_for_quorum_immediately_but_gets_traffic_only_after_backfill(world: World) -> None:
     new = await add_node_whose_backfill_waits(world)
     assert world.node(new["name"]).startup_seqno >= 10
@@ -197,6 +206,7 @@ async def test_new_node_counts_for_quorum_immediately_but_gets_traffic_only_afte
 
 
 @pytest.mark.extended
+@pytest.mark.usefixtures("large_ledger")
 async def test_volume_with_a_pending_backfill_does_not_win_a_recovery_and_is_completed_later(world: World) -> None:
     new = await add_node_whose_backfill_waits(world)
     await world.write()

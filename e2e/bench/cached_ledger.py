@@ -7,6 +7,7 @@ import shutil
 from collections.abc import Sequence
 from pathlib import Path
 
+from ccf_operator.ccf.ledger.snapshots import KEPT
 from ccf_operator.contract.layout import LEDGER, SNAPSHOTS
 from e2e.bench.__main__ import say
 from e2e.bench.filled_network import READ_TIMEOUT, fill_ledger, new_network, propose_snapshot
@@ -63,6 +64,6 @@ def _save(network: Network, directory: Path) -> None:
     certificate = network.identity()[_CERTIFICATE]
     network.delete()
     for name in (LEDGER, SNAPSHOTS):
-        shutil.copytree(generation / name, directory / name)
+        shutil.copytree(generation / name, directory / name, ignore=shutil.ignore_patterns(KEPT))
     (directory / _CERTIFICATE).write_text(certificate)
     (directory / _MEMBERS).write_text(json.dumps([dataclasses.asdict(it) for it in network.consortium.members]))

@@ -79,7 +79,8 @@ def _open_without_snapshots(network: Network, cached: Path, tail: int) -> None:
     open_by_adoption(network, cached, (LEDGER,))
     fill_ledger(network, tail)
     for volume in network.volumes():  # The winner always creates a snapshot when its service opens.
-        for path in network.setting.faults.volume_path(network.kubectl, volume).glob(f"gen-*/{SNAPSHOTS}/*"):
+        root = network.setting.faults.volume_path(network.kubectl, volume)
+        for path in root.glob(f"gen-*/{SNAPSHOTS}/**/snapshot_*"):
             path.unlink()
 
 

@@ -37,6 +37,7 @@ from model.ccf_model import (
     status_of,
 )
 from model.checks import member_endpoint
+from model.checks.copied_entries import check_copied_entries
 from model.checks.durability_invariants import StandingTerms, check_durable_condition
 from model.checks.loss_verdicts import LossVerdicts
 from model.checks.silent_waits import SilenceTimer
@@ -154,6 +155,7 @@ class Invariants:
         self.rule_7_winner_has_the_highest_txid(history)
         self.rule_10_two_open_services_are_reported(history)
         self.rule_11_joiners_count_when_they_have_caught_up_and_come_before_the_shares(history)
+        check_copied_entries(history)
         self.rule_12_service_recorded_as_open_has_opened(history)
         self.rules_13_15_viable_network_is_not_abandoned(history)
         self.rules_14_17_lineages_are_complete_and_from_opened_services(history)

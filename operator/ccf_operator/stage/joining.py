@@ -151,7 +151,7 @@ def prepare_joiner(
     if history.backfill and service is not None:  # A backfill pod takes longer to start than a few files to arrive.
         snapshot = service.download(generation, history.recent_snapshot, only_if_small=True)
     snapshot = snapshot or _receive_snapshot(generation, plan, history, say, reading, receive)
-    return JoinerStart(snapshot or _lay_out_history(volume, generation, history, service, say, reading, receive))
+    return JoinerStart(snapshot or lay_out_history(volume, generation, history, service, say, reading, receive))
 
 
 def _receive_snapshot(
@@ -182,7 +182,7 @@ def _receive_snapshot(
     return None
 
 
-def _lay_out_history(
+def lay_out_history(
     volume: Path,
     generation: Path,
     history: HistoryPlan,

@@ -313,7 +313,7 @@ MUTATIONS = (
     Mutation(
         26,
         "a joiner copies the ledger that its volume has",
-        "stage.joining._lay_out_history",
+        "stage.joining.lay_out_history",
         return_none,
         UnitTest(
             "unit.stage.test_staging",

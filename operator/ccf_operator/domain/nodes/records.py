@@ -39,6 +39,7 @@ from ccf_operator.domain.effects import (
     UngatePod,
 )
 from ccf_operator.domain.nodes.abort_causes import is_cause_of_abort_awaited
+from ccf_operator.domain.nodes.durability import is_synchronous
 from ccf_operator.domain.nodes.liveness import is_selected_by_service
 from ccf_operator.domain.nodes.pod_progress import may_have_started, pod_state
 from ccf_operator.domain.nodes.termination import (
@@ -65,6 +66,13 @@ LOSER_GRACE_SECONDS = 2
 
 It is short because members are asked to act only after the candidate has exited, and nothing that it writes is ever
 read. CCF 7.0.0-dev7 was also seen to ignore the stop signal while it replayed a ledger.
+"""
+
+SURVIVOR_GRACE_SECONDS = 5
+"""The grace period of a node that a recovery fences, if its commits are on its disk.
+
+A backup node cannot exit while it asks a dead primary for a snapshot (CCF facts §5). This is long enough for a slow
+disk to finish its last writes.
 """
 
 
@@ -181,7 +189,16 @@ def _grace_seconds(status: NetworkStatus, record: NodeRecord) -> int | None:
     has_winner = status.attempt is not None and status.attempt.winner is not None
     is_obsolete = status.is_removed(record) or (record.stop is StopReason.FENCED and has_winner)
     may_hang = is_obsolete and record.silence is not None
-    return LOSER_GRACE_SECONDS if record.stop is StopReason.LOSER or may_hang else None
+    if record.stop is StopReason.LOSER or may_hang:
+        return LOSER_GRACE_SECONDS
+    holds_up_recovery = record.stop is StopReason.FENCED and status.attempt is not None
+    return SURVIVOR_GRACE_SECONDS if holds_up_recovery and _syncs_before_commits(status, record) else None
+
+
+def _syncs_before_commits(status: NetworkStatus, record: NodeRecord) -> bool:
+    """Return whether killing a node loses no commit. A node that is alone in a configuration commits first."""
+    known = status.configuration
+    return is_synchronous(record) and known is not None and [record.node_id] not in (known.nodes, *known.pending)
 
 
 def _lacks_a_pod(record: NodeRecord, pod: PodView | None) -> bool:

@@ -4,7 +4,7 @@ import pytest
 
 from ccf_operator.api.attempt_status import Opening, PriorNetwork
 from ccf_operator.api.node_status import Command, Ended, NodeRecord, TerminationEvidence
-from ccf_operator.api.service_status import ServiceStatus
+from ccf_operator.api.service_status import Configuration, ServiceStatus
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.domain.draft import Draft
@@ -26,6 +26,8 @@ from ccf_operator.domain.steps.records import update_records
 from ccf_operator.model import labels
 from support.domain.given import (
     NEW,
+    OLD,
+    START,
     answers,
     at,
     attempt,
@@ -320,9 +322,29 @@ def test_deleted_pod_is_never_recreated() -> None:
 
 
 @pytest.mark.parametrize(("stop", "grace_seconds"), [("Loser", 2), ("Fenced", None), ("Retired", None)])
-def test_only_a_losing_candidate_gets_a_short_grace_period(stop: str, grace_seconds: int | None) -> None:
+def test_losing_candidate_gets_a_short_grace_period(stop: str, grace_seconds: int | None) -> None:
     ctx = reconcile(status(record("a", stop=stop)), pods={"a": pod("a")})
     assert list(pod_changes(ctx)) == [DeletePod("a", "uid-a", grace_seconds)]
+
+
+@pytest.mark.parametrize(
+    ("changed", "grace_seconds"),
+    [
+        pytest.param({}, 5, id="survivor"),
+        pytest.param({"state": "Failed"}, None, id="not synchronous"),
+        pytest.param({"nodes": [node_id("a")]}, None, id="alone"),
+        pytest.param({"pending": [[node_id("a")]]}, None, id="about to be alone"),
+        pytest.param({"configuration": None}, None, id="unknown configuration"),
+        pytest.param({"attempt": None}, None, id="no recovery"),
+    ],
+)
+def test_recovery_waits_briefly_for_a_node_whose_commits_are_on_its_disk(changed, grace_seconds) -> None:
+    survivor = record("a", stop="Fenced", durability={"mode": "Synchronous", "state": changed.get("state", "Working")})
+    of = status(survivor, attempt=changed.get("attempt", attempt()))
+    nodes, pending = changed.get("nodes", [node_id(it) for it in "abc"]), changed.get("pending", [])
+    known = Configuration(seqno=1, nodes=nodes, pending=pending, service=OLD, seen_at=START)
+    of.configuration = changed.get("configuration", known)
+    assert list(pod_changes(context(of, pods={"a": pod("a")}))) == [DeletePod("a", "uid-a", grace_seconds)]
 
 
 def test_stopped_node_is_deleted_by_uid_and_released_after_its_termination_is_recorded() -> None:

@@ -48,6 +48,7 @@ from ccf_operator.contract.backup_report import BackupReport, Failure
 from ccf_operator.runtime.json_log import Say
 from ccf_operator.stage.generations import recorded_lineage
 from ccf_operator.stage.history import is_readable_and_proven, ledger_directories, snapshot_directories
+from ccf_operator.stage.kept_snapshot import CATCH_UP_READS, is_outdated
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.surveying import survey_on_volume, survey_with_progress
 from ccf_operator.stage.volume_check import check_volume
@@ -157,6 +158,12 @@ def _make_backup(
         survey = survey_with_progress(lineage, say, _ThrottledReading(store), base.verified)
     else:
         survey = survey_on_volume(volume, lineage, say, _ThrottledReading(store))
+    for _ in range(CATCH_UP_READS):
+        if not survey.sound or not is_outdated(survey, snapshot_directories(volume, [order.generation])):
+            break
+        del lineage
+        lineage = _committed_ledger(volume, order.generation)
+        survey = survey_with_progress(lineage, say, _ThrottledReading(store), survey.verified)
     survey = replace(survey, verified=UNVERIFIED)  # This frees the list of files.
     if not survey.sound:  # Report damage only if a second, full read also finds it.
         del lineage

@@ -12,6 +12,7 @@ from ccf_operator.backup.object_store import BackupStore, Corrupted
 from ccf_operator.backup.parallel import map_in_parallel
 from ccf_operator.backup.store_errors import Archived
 from ccf_operator.backup.stored_files import FileListing
+from ccf_operator.ccf.ledger.snapshots import KEPT
 from ccf_operator.runtime.json_log import Say
 from ccf_operator.stage.generations import recorded_lineage
 from ccf_operator.stage.history import ledger_directories, snapshot_directories
@@ -27,7 +28,8 @@ class Repairs:
 
     def __init__(self, volume: Path, generation: int, store: BackupStore, say: Say) -> None:
         lineage = recorded_lineage(volume, generation)
-        self._directories = [*ledger_directories(volume, lineage), *snapshot_directories(volume, lineage)]
+        snapshots = snapshot_directories(volume, lineage)
+        self._directories = [*ledger_directories(volume, lineage), *snapshots, *(it / KEPT for it in snapshots)]
         self._store, self._say = store, say
         self._sizes: list[int] = []
 

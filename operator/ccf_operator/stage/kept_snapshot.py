@@ -6,6 +6,7 @@ power failure, or ahead of the node's ledger.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
@@ -14,9 +15,21 @@ from ccf_operator.runtime.disk_sync import sync_directory, sync_file
 from ccf_operator.runtime.json_log import Say
 from ccf_operator.stage.durable_files import copy_file, link_file, make_directory
 from ccf_operator.stage.room import require_room
+lazy from ccf_operator.ccf.ledger.survey import Survey
+
+CATCH_UP_READS = 3
+"""How often a reader continues a survey for which `is_outdated` is true. Each read is shorter than the one before."""
 
 _ROOM_FOR_COPY = 4
 """The free space that a copy needs, as a multiple of the snapshot's size. A node exits on a full disk."""
+
+
+def is_outdated(survey: Survey, directories: Iterable[Path]) -> bool:
+    """Return whether the node may delete all snapshots that a survey verifies, because it has written newer ones.
+
+    One newer snapshot is normal, because its evidence is in the file that is still open. Raises OSError.
+    """
+    return sum(snapshot.evidence > survey.signed_seqno for snapshot in complete_snapshots(directories)) > 1
 
 
 def keep_snapshot(directory: Path, snapshot: SnapshotFile, say: Say) -> None:

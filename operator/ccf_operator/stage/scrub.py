@@ -10,10 +10,11 @@ import shutil
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 
 from ccf_operator.ccf.ledger.lineage import Lineage, read_lineage
-from ccf_operator.ccf.ledger.snapshots import SnapshotFile, complete_snapshots, unfinished_snapshots
+from ccf_operator.ccf.ledger.snapshots import KEPT, SnapshotFile, complete_snapshots, unfinished_snapshots
 from ccf_operator.ccf.ledger.survey import Survey
 from ccf_operator.contract.layout import HISTORY, LEDGER, SNAPSHOTS, VERIFIED
 from ccf_operator.contract.layout import generation as directory_name
@@ -25,10 +26,10 @@ from ccf_operator.stage.durable_files import create_file
 from ccf_operator.stage.fetch_snapshot import SnapshotFetcher
 from ccf_operator.stage.generations import generation_numbers, recorded_lineage
 from ccf_operator.stage.history import is_readable_and_proven, ledger_directories, snapshot_directories
-from ccf_operator.stage.kept_snapshot import delete_snapshot, keep_snapshot
+from ccf_operator.stage.kept_snapshot import CATCH_UP_READS, delete_snapshot, is_outdated, keep_snapshot
 from ccf_operator.stage.reading import Reading
 from ccf_operator.stage.room import has_free_inodes
-from ccf_operator.stage.surveying import survey_on_volume, survey_whole
+from ccf_operator.stage.surveying import survey_on_volume, survey_whole, survey_with_progress
 from ccf_operator.stage.volume_check import check_volume
 
 REMOVED = "removed"
@@ -91,7 +92,7 @@ def scrub(volume: Path, writable: Path, order: ScrubOrder, say: Say) -> ScrubRep
     lineage = recorded_lineage(volume, order.generation)
     if needed := [directory_name(number) for number in order.remove if number in lineage]:
         raise UnsafeOrder(f"The ledger of the running node needs {', '.join(needed)}, so nothing was removed.")
-    ledger = _check_ledger(volume, order, say)
+    ledger = _catch_up(volume, order.generation, _check_ledger(volume, order, say), say)
     with suppress(OSError):  # a failure only makes a recovery slower
         write_verified(writable / VERIFIED, ledger.survey.verified)
 
@@ -137,7 +138,9 @@ def _delete_obsolete_files(
     lineage_directories = snapshot_directories(writable, lineage)
     if newest_proven is not None:
         # Only the lineage counts here, so that the snapshots of an abandoned branch do not displace current ones.
-        _remove_old_snapshots(lineage_directories, newest_proven, say, keep=order.keep_snapshots)
+        # The kept snapshot stays until `keep_snapshot` has replaced it, because the node can delete the newer one.
+        kept = writable / directory_name(order.generation) / SNAPSHOTS / KEPT
+        _remove_old_snapshots(lineage_directories, newest_proven, say, keep=order.keep_snapshots, spared=kept)
 
     if newest_proven is not None and _is_intact_and_long_enough(order, ledger.survey, ledger.damage):
         pruned_directories = snapshot_directories(writable, order.prune)
@@ -176,17 +179,23 @@ def _newest_seqnos(directories: Sequence[Path], count: int) -> set[int]:
 
 
 def _remove_old_snapshots(
-    directories: Sequence[Path], newest_proven: int, say: Say, *, keep: int, also_counted: Sequence[Path] = ()
+    directories: Sequence[Path],
+    newest_proven: int,
+    say: Say,
+    *,
+    keep: int,
+    also_counted: Sequence[Path] = (),
+    spared: Path | None = None,
 ) -> None:
     """Delete the snapshots in `directories` that are older than `newest_proven`, and the unfinished ones it supersedes.
 
     The `keep` newest snapshots of `directories` and `also_counted` stay. So do those after `newest_proven`, because the
-    ledger may verify them after more of its files are committed.
+    ledger may verify them after more of its files are committed, and those in the directory `spared`.
     """
     # List these first. A snapshot that the node completes between the two listings is then never deleted.
     superseded = [snapshot for snapshot in complete_snapshots(directories) if snapshot.seqno < newest_proven]
     kept_seqnos = _newest_seqnos([*directories, *also_counted], keep)
-    expired = [snapshot.path for snapshot in superseded if snapshot.seqno not in kept_seqnos]
+    expired = [it.path for it in superseded if it.seqno not in kept_seqnos and it.path.parent != spared]
     abandoned = unfinished_snapshots(directories, newest_proven)
     for path in [*expired, *abandoned]:
         say("removing", snapshot=path.name)
@@ -283,6 +292,22 @@ def _check_ledger(volume: Path, order: ScrubOrder, say: Say) -> _CheckedLedger:
     if first_read.damage is None:
         return first_read
     return _verify(volume, order.generation, read_whole)
+
+
+def _catch_up(volume: Path, generation: int, ledger: _CheckedLedger, say: Say) -> _CheckedLedger:
+    """Also verify the files that the node committed during a long read, so that its present snapshots can be verified.
+
+    Damage in those files is left to the next scrub, which confirms it.
+    """
+    for _ in range(CATCH_UP_READS):
+        if ledger.damage is not None or not is_outdated(ledger.survey, snapshot_directories(volume, [generation])):
+            break
+        read = partial(survey_with_progress, say=say, reading=Reading(), verified=ledger.survey.verified)
+        later = _verify(volume, generation, read)
+        if later.damage is not None or later.survey.signed_seqno <= ledger.survey.signed_seqno:
+            break
+        ledger = later
+    return ledger
 
 
 def _verify(volume: Path, generation: int, read: Callable[[Lineage], Survey]) -> _CheckedLedger:

@@ -4,7 +4,7 @@ import hashlib
 import json
 import os
 import shutil
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -55,6 +55,23 @@ def with_snapshots(volume: Path) -> Path:
     for path in (LEDGERS / "damaged" / "snapshots-of-intact").iterdir():
         shutil.copy(path, old / "snapshots")
     return old
+
+
+def write_during_the_read(generation: Path) -> Callable[..., None]:
+    """Set the generation of `with_snapshots` back to entry 42, and return a log function.
+
+    When a survey logs its first file, the node writes the later files and both snapshots.
+    """
+    later = [*generation.glob("snapshots/*"), *generation.glob("ledger/*")]
+    unwritten = {path: path.read_bytes() for path in later if path.name != "ledger_1-42.committed"}
+    for path in unwritten:
+        path.unlink()
+
+    def say(event: str, **_facts: object) -> None:
+        while event == "surveying" and unwritten:
+            Path.write_bytes(*unwritten.popitem())
+
+    return say
 
 
 def names(directory: Path) -> set[str]:

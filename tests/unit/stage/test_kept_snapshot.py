@@ -12,7 +12,7 @@ from ccf_operator.ccf.ledger.snapshots import complete_snapshots, is_proven, sna
 from ccf_operator.stage.kept_snapshot import keep_snapshot
 from ccf_operator.stage.scrub import ScrubOrder, scrub
 from ccf_operator.stage.staging import stage
-from support.ledgers.volumes import flip_bit, names, plan, silent, with_snapshots
+from support.ledgers.volumes import flip_bit, names, plan, silent, with_snapshots, write_during_the_read
 
 PROVEN, UNPROVEN, OLDER = "snapshot_42_45.committed", "snapshot_167_174.committed", "snapshot_13_20.committed"
 
@@ -124,3 +124,28 @@ def test_kept_snapshot_of_an_earlier_generation_is_reported_and_pruned(tmp_path:
     os.link(snapshots / "kept" / OLDER, snapshots / OLDER)
     order = ScrubOrder(1, keep_snapshots=1, prune=[0])
     assert scrub(tmp_path, tmp_path, order, silent).generations_with_snapshots == ()
+
+
+def test_kept_snapshot_stays_if_the_node_deletes_the_newer_one_before_it_is_kept(
+    tmp_path: Path, snapshots: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    keep_older(snapshots)
+
+    def delete_while_it_is_read(snapshot, survey):
+        if (proven := is_proven(snapshot, survey)) and snapshot.path.name == PROVEN:
+            delete_as_the_node_does(snapshots)
+        return proven
+
+    monkeypatch.setattr("ccf_operator.stage.history.is_proven", delete_while_it_is_read)
+    scrub_once(tmp_path)
+    assert names(snapshots / "kept") == {OLDER}
+
+
+@pytest.mark.parametrize("whole", [False, True])
+def test_scrub_keeps_a_snapshot_although_the_node_replaces_them_all_during_the_read(
+    tmp_path: Path, snapshots: Path, whole: bool
+) -> None:
+    say = write_during_the_read(snapshots.parent)
+    found = scrub(tmp_path, tmp_path, ScrubOrder(0, keep_snapshots=3, whole=whole), say)
+    assert (found.newest_snapshot, found.damage) == (42, None)
+    assert names(snapshots / "kept") == {PROVEN}

@@ -13,6 +13,7 @@ from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.ccf.ledger.survey import Survey
 from ccf_operator.contract.scan_report import ManifestSummary, ScanReport
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
+from ccf_operator.model.node_command import Command
 from ccf_operator.model.txid import TxID
 from ccf_operator.runtime.json_log import Say
 from ccf_operator.stage.generations import generation_numbers, read_manifest, recorded_lineage
@@ -52,7 +53,7 @@ def scan_volume(volume: Path, say: Say = _discard_log, reading: Reading | None =
             problems.append(f"gen-{number} {_rejection_reason(found)}")
             continue
         reaches = (found.recovery_count or 0, found.last_signed)
-        if best is None or reaches >= best[0]:
+        if best is None or reaches > best[0] or (reaches == best[0] and wins_tie(volume, number)):
             best = (
                 reaches,
                 VolumeAnnotation(
@@ -68,6 +69,14 @@ def scan_volume(volume: Path, say: Say = _discard_log, reading: Reading | None =
     if best is None and not problems:
         problems.append("The volume has no ledger generations.")
     return ScanReport(best[1] if best is not None else None, _summary(volume, numbers), tuple(reversed(problems)))
+
+
+def wins_tie(volume: Path, number: int) -> bool:
+    """Return whether a generation replaces an older one whose ledger is verified just as far.
+
+    A joiner that got no further has only copies. They look intact even if they end at damage in the original.
+    """
+    return read_manifest(volume, number).get("command") != Command.JOIN
 
 
 def survey_generation(

@@ -13,6 +13,7 @@ from ccf_operator.ccf.ledger.survey import survey
 from ccf_operator.model.txid import TxID
 from ccf_operator.stage import recovered_entries
 from ccf_operator.stage.history import ledger_directories
+from ccf_operator.stage.scan import scan_volume
 from ccf_operator.stage.staging import stage
 from simulator.ledger import LedgerDirectory
 from support.ledgers.volumes import LEDGERS, fingerprints, flip_bit, names, plan, put_ledger, silent, with_snapshots
@@ -92,6 +93,16 @@ def test_copies_end_before_damage_that_a_checkpoint_hides(tmp_path):
     join(tmp_path)
 
     assert 42 <= end_of(tmp_path).seqno < 115
+
+
+def test_scan_does_not_mistake_the_copies_of_a_damaged_ledger_for_a_complete_one(tmp_path):
+    damaged = put_ledger(tmp_path, 0, "damaged/intact") / "ledger/ledger_116-167.committed"
+    flip_bit(damaged, damaged.stat().st_size // 3)
+    join(tmp_path)
+
+    lineage = scan_volume(tmp_path).annotation.lineage
+
+    assert not stage(tmp_path, plan(3, lineage=lineage), silent).survey.sound
 
 
 def test_copies_end_at_a_boundary_that_no_entry_dictates(tmp_path):

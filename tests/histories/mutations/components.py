@@ -237,6 +237,16 @@ MUTATIONS = (
         ),
     ),
     Mutation(
+        11,
+        "a scan prefers a joiner's copies to their damaged original",
+        "stage.scan.wins_tie",
+        return_true,
+        UnitTest(
+            "unit.stage.test_recovered_entries",
+            "test_scan_does_not_mistake_the_copies_of_a_damaged_ledger_for_a_complete_one",
+        ),
+    ),
+    Mutation(
         17,
         "a joiner reuses committed files that an approved loss dropped",
         "stage.reuse.judge_reuse",

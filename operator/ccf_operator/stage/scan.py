@@ -13,6 +13,7 @@ from ccf_operator.ccf.ledger.lineage import read_lineage
 from ccf_operator.ccf.ledger.survey import Survey
 from ccf_operator.contract.scan_report import ManifestSummary, ScanReport
 from ccf_operator.contract.volume_annotation import VolumeAnnotation
+from ccf_operator.model.identity import key_fingerprint
 from ccf_operator.model.node_command import Command
 from ccf_operator.model.txid import TxID
 from ccf_operator.runtime.json_log import Say
@@ -53,7 +54,7 @@ def scan_volume(volume: Path, say: Say = _discard_log, reading: Reading | None =
             problems.append(f"gen-{number} {_rejection_reason(found)}")
             continue
         reaches = (found.recovery_count or 0, found.last_signed)
-        if best is None or reaches > best[0] or (reaches == best[0] and wins_tie(volume, number)):
+        if best is None or replaces_older(read_manifest(volume, number), found.service_key, reaches, best[0]):
             best = (
                 reaches,
                 VolumeAnnotation(
@@ -71,12 +72,24 @@ def scan_volume(volume: Path, say: Say = _discard_log, reading: Reading | None =
     return ScanReport(best[1] if best is not None else None, _summary(volume, numbers), tuple(reversed(problems)))
 
 
-def wins_tie(volume: Path, number: int) -> bool:
-    """Return whether a generation replaces an older one whose ledger is verified just as far.
+def replaces_older(
+    manifest: dict[str, Any], service: str | None, reaches: tuple[int, TxID], older: tuple[int, TxID]
+) -> bool:
+    """Return whether a generation with a ledger of `service` is better than an older one.
 
-    A joiner that got no further has only copies. They look intact even if they end at damage in the original.
+    `reaches` and `older` are their recovery counts and last signatures. What a joiner has copied looks intact even if
+    the older generation has more entries behind damage. It counts only if it is longer, and of the joined service.
     """
-    return read_manifest(volume, number).get("command") != Command.JOIN
+    if manifest.get("command") != Command.JOIN or reaches[0] != older[0]:
+        return reaches >= older
+    return reaches > older and _joined_service(manifest) in (None, service)
+
+
+def _joined_service(manifest: dict[str, Any]) -> str | None:
+    try:
+        return key_fingerprint(str(manifest.get("serviceCertificate")))
+    except ValueError:
+        return None
 
 
 def survey_generation(

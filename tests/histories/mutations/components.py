@@ -239,7 +239,7 @@ MUTATIONS = (
     Mutation(
         11,
         "a scan prefers a joiner's copies to their damaged original",
-        "stage.scan.wins_tie",
+        "stage.scan.replaces_older",
         return_true,
         UnitTest(
             "unit.stage.test_recovered_entries",

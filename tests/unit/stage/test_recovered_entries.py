@@ -105,6 +105,19 @@ def test_scan_does_not_mistake_the_copies_of_a_damaged_ledger_for_a_complete_one
     assert not stage(tmp_path, plan(3, lineage=lineage), silent).survey.sound
 
 
+@pytest.mark.parametrize(("has_reached_its_service", "lineage"), [(False, [0]), (True, [2])])
+def test_scan_prefers_a_damaged_ledger_to_a_joiner_that_got_only_a_little_further(
+    tmp_path, has_reached_its_service, lineage
+):
+    old = put_ledger(tmp_path, 0, "damaged/intact") / "ledger"
+    own, recovered = survey([old]).service_certificate, WrittenService(tmp_path / "winner").service_certificate
+    join(tmp_path, until="2.167", serviceCertificate=own if has_reached_its_service else recovered)
+    damaged = old / "ledger_116-167.committed"
+    flip_bit(damaged, damaged.stat().st_size // 3)
+
+    assert scan_volume(tmp_path).annotation.lineage == lineage
+
+
 def test_copies_end_at_a_boundary_that_no_entry_dictates(tmp_path):
     service = WrittenService(tmp_path / "gen-0/ledger", chunk_size=1)
     service.create()

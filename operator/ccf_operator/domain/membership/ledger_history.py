@@ -201,11 +201,10 @@ def copying_joiners(context: ReadOnlyContext, leader: NodeAnswers, trusted: Set[
 
 
 def _has_little_to_copy(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
-    """Return whether a joiner has a snapshot, found the ledger short, or has the entries of a recovery already."""
-    volume = context.status.volume(joiner.volume)
-    is_reused = joiner.generation > 0 and volume is not None and bool(volume.lineage) and not is_known_damaged(volume)
-    if joiner.attempt is not None and is_reused:
-        return True
+    """Return whether a joiner has a snapshot, or found the ledger short.
+
+    The entries that a recovery's joiner has on its own volume do not count. The primary sends and buffers them anyway.
+    """
     report = _stage_report(context, joiner)
     return report is not None and (report.snapshot is not None or report.short_ledger)
 

@@ -394,18 +394,10 @@ def test_joiners_of_a_service_that_has_never_opened_start_concurrently():
     assert not is_copying_long_ledger(context(of, answers=primary_answers(9)), LEADER)
 
 
-@pytest.mark.parametrize(
-    ("last_signed", "generation", "damage", "expected"),
-    [
-        pytest.param(99, 1, None, False, id="young"),
-        pytest.param(500, 1, None, False, id="long"),
-        pytest.param(500, 1, "rot", True, id="its ledger is damaged"),
-        pytest.param(500, 0, None, True, id="a new volume"),
-    ],
-)
-def test_joiners_of_a_recovery_start_concurrently_on_their_old_volumes(last_signed, generation, damage, expected):
-    used = volume("v-j", check=LedgerCheck(at=START, generation=0, damage=damage))
-    joiner = record("j", join_target="a", attempt=1, generation=generation)
+@pytest.mark.parametrize(("last_signed", "expected"), [(99, False), (500, True)], ids=["young", "long"])
+def test_joiners_of_a_recovery_copy_only_a_long_ledger_in_turn_even_on_their_old_volumes(last_signed, expected):
+    used = volume("v-j", check=LedgerCheck(at=START, generation=0))
+    joiner = record("j", join_target="a", attempt=1, generation=1)
     of = status(LEADER, joiner, volumes=[used], attempt=attempt(winner=chosen_node("a")))
     assert is_copying_long_ledger(context(of, answers=primary_answers(last_signed), spec=SMALL), LEADER) is expected
 

@@ -42,7 +42,8 @@ that entry, and the message names the limit. |
 ## Largest supported ledger
 
 A ledger can have up to **200,000 files**. That is about **1 TB** with the default `spec.ledger.chunkSize` of 5MB, and
-10 TB with 50MB. A larger `chunkSize` affects only new files. Each snapshot also closes a file, so a ledger with
+10 TB with 50MB. CCF [reads old files faster](../get-started/sizing.md#volumes) if there are fewer than about 20,000.
+A larger `chunkSize` affects only new files. Each snapshot also closes a file, so a ledger with
 frequent snapshots reaches the limit with fewer bytes. Backups and the archive fail at about 260,000 files, where a
 manifest exceeds its limit.
 

@@ -56,7 +56,8 @@ from unit.domain.presentation.summaries import summarize
 
 MEMBER, OTHER = "0e" * 32, "a1" * 32
 KEY = OperatorMemberView("bank-operator", member_id=MEMBER, evaluation=POSSIBLE)
-ABC = [record("a", command=Command.START), record("b"), record("c")]
+B, C, D, E = (record(name, joined_at=given.START) for name in "bcde")
+ABC = [record("a", command=Command.START), B, C]
 DEAD = [*ABC[:2], record("c", ended=terminated())]
 JOINER = record("j", join_target="a")
 ROWS = {"a": "Trusted", "b": "Trusted", "c": "Trusted", "j": "Pending"}
@@ -138,7 +139,7 @@ def test_a_lost_minority_is_replaced_in_one_proposal() -> None:
 
 def joining_through_silent_node(*proposals: ProposalState) -> Draft:
     """Scale from five nodes to six. The host of `e`, which was the primary when `j` was created, is unreachable."""
-    nodes = [*ABC, record("d"), record("e"), record("j", join_target="e")]
+    nodes = [*ABC, D, E, record("j", join_target="e")]
     rows = {**dict.fromkeys("abcde", "Trusted"), "j": "Pending"}
     responses = {**quorum(*"abcd", members="abcde", rows=rows), "j": pending("j")}
     before = status(*nodes, configuration=configuration(*"abcde"), quorum=given.quorum_without("e"))
@@ -440,7 +441,7 @@ def test_outdated_proposal_is_withdrawn_first() -> None:
 @pytest.mark.parametrize("votes", [[], [OTHER]])
 @pytest.mark.parametrize("silent", ["j", "b"])
 def test_open_proposal_is_kept_while_a_node_is_briefly_unresponsive(silent: str, votes: list[str]) -> None:
-    five = [*DEAD, record("d"), record("e"), JOINER]
+    five = [*DEAD, D, E, JOINER]
     rows = {**ROWS, "d": "Trusted", "e": "Trusted"}
     responses = {**quorum("a", "b", "d", "e", members="abcde", rows=rows), "j": pending("j")}
     known = configuration(*"abcde")

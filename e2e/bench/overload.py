@@ -44,18 +44,22 @@ def measure_bursts(environment: Environment, size: int, writes: int, seconds: in
             yield f"{label}, slow backups and a killed primary: no commit for {gap:.1f} s"
         limit_writes(writes)
         with _recommended(environment, limits) as network:
-            yield f"{label}, slow backups and values of {LARGE} bytes: {_memory_of_primary(network, writes, seconds)}"
+            yield f"{label}, slow backups and values of {LARGE} bytes: {_memory_of_nodes(network, writes, seconds)}"
         limit_writes(writes)
 
 
-def _memory_of_primary(network: Network, writes: int, seconds: int) -> str:
+def _memory_of_nodes(network: Network, writes: int, seconds: int) -> str:
     """No commit is timed, because a backup at its limit drops heartbeats, and an election would end that client."""
-    primary, view = network.primary(), _view(network)
+    primary, backups, view = network.primary(), network.backups(), _view(network)
     limit_writes(writes, except_on=network.machine_of(primary))
     load = Load(LARGE, seconds, BURST_RATE)
     _with_nodes(network, lambda node, _backups: burst.start(node, load))
     memory = peak_memory_of_container(network, primary, "ccf")
-    return f"the primary needs {memory / 2**20:.0f} MiB, and the view went from {view} to {_view(network)}"
+    of_backups = max(peak_memory_of_container(network, node, "ccf") for node in backups)
+    return (
+        f"the primary needs {memory / 2**20:.0f} MiB, a backup needs {of_backups / 2**20:.0f} MiB, "
+        f"and the view went from {view} to {_view(network)}"
+    )
 
 
 def _view(network: Network) -> int:

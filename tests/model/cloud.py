@@ -289,7 +289,8 @@ class CloudKubernetes(ZonedKubernetes):
         claim = self.claims.get(pod.volume)
         can_write = claim is not None and not (claim.hangs or claim.full or claim.is_read_only)
         runs_stage = not (pod.deleting or pod.stuck or pod.follows_staging_pod) and pod.record.name in self.config_maps
-        if can_write and runs_stage and self._now < self._staged_at(pod, claim):
+        can_mount = self.storage.mount_failure(pod.machine) is None
+        if can_write and can_mount and runs_stage and self._now < self._staged_at(pod, claim):
             return
         super()._start_containers(pod)
         if pod.stage_code == 0 and pod.uid in self.transfers:

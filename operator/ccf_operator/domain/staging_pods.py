@@ -19,7 +19,7 @@ from dataclasses import replace
 
 from ccf_operator.api.node_status import NodeRecord, Staging
 from ccf_operator.api.spec import CCFNetworkSpec
-from ccf_operator.contract.stage_report import ExitCode
+from ccf_operator.contract.stage_report import ExitCode, Report, parse_report
 from ccf_operator.domain.observation import ContainerView, PodView, Terminated, staged_with
 from ccf_operator.model import names
 
@@ -119,3 +119,9 @@ def still_protects_claim(record: NodeRecord, staging: PodView, current: PodView 
     is_recorded = record.staging is not None and record.staging.pod_uid == staging.uid
     is_waiting = record.ended is None and current is not None and current.machine is None
     return is_recorded and is_waiting and not staging.deleting
+
+
+def stage_report(pod: PodView | None) -> Report | None:
+    """Return the report of a pod's `stage` container, once it has terminated."""
+    ended = pod.stage.terminated if pod is not None else None
+    return parse_report(ended.message) if ended is not None else None

@@ -21,7 +21,7 @@ from ccf_operator.domain.nodes.pod_progress import has_stalled, update_reader_pr
 from ccf_operator.domain.observation import Observation, PodView
 from ccf_operator.domain.pending_events import Event
 from ccf_operator.domain.protection.write_check import lacks_ledger
-from ccf_operator.domain.staging_pods import current_pod
+from ccf_operator.domain.staging_pods import current_pod, stage_report
 from ccf_operator.domain.volumes.ledgers import damaged_volumes
 from ccf_operator.model import names
 
@@ -84,9 +84,7 @@ def updated_backfill(observation: Observation, record: NodeRecord) -> Backfill |
 
 def _has_staged_ledger(observation: Observation, record: NodeRecord) -> bool:
     """Return whether the node's `stage` container has put the ledger before the snapshot on the volume after all."""
-    pod = current_pod(record, observation.pods, observation.uid)
-    ended = pod.stage.terminated if pod is not None else None
-    report = parse_report(ended.message) if ended is not None else None
+    report = stage_report(current_pod(record, observation.pods, observation.uid))
     return (
         report is not None and report.snapshot is not None and report.room is not None and report.room.ledger_bytes > 0
     )

@@ -19,7 +19,6 @@ from ccf_operator.api.status import NetworkStatus
 from ccf_operator.api.volume_status import VolumeRecord
 from ccf_operator.ccf.node_responses import NodeAnswers
 from ccf_operator.ccf.states import IN_A_SERVICE
-from ccf_operator.contract.stage_report import Report, parse_report
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.effects import Effect, SendHistory
 from ccf_operator.domain.helper_pods.lifecycle import WantedPod, helper_pod_changes, own_pods
@@ -31,6 +30,7 @@ from ccf_operator.domain.observation import PodView, annotation_on
 from ccf_operator.domain.protection.write_check import lacks_ledger
 from ccf_operator.domain.quorum.service import is_pending
 from ccf_operator.domain.quorum.unheard_by_primary import is_lost
+from ccf_operator.domain.staging_pods import stage_report
 from ccf_operator.domain.volumes.ledger_length import LedgerLength, ledger_length
 from ccf_operator.domain.volumes.ledgers import damaged_volumes, is_known_damaged
 from ccf_operator.domain.volumes.snapshots import least_snapshot, may_senders_fail
@@ -205,14 +205,8 @@ def _has_little_to_copy(context: ReadOnlyContext, joiner: NodeRecord) -> bool:
 
     The entries that a recovery's joiner has on its own volume do not count. The primary sends and buffers them anyway.
     """
-    report = _stage_report(context, joiner)
+    report = stage_report(context.pod(joiner))
     return report is not None and (report.snapshot is not None or report.short_ledger)
-
-
-def _stage_report(context: ReadOnlyContext, joiner: NodeRecord) -> Report | None:
-    pod = context.pod(joiner)
-    staged = pod.stage.terminated if pod is not None else None
-    return parse_report(staged.message) if staged is not None else None
 
 
 def _must_copy_in_turn(context: ReadOnlyContext, leader: NodeAnswers | None) -> bool:

@@ -4,7 +4,7 @@ from ccf_operator.api.node_status import Command, Fallback, NodeRecord
 from ccf_operator.api.status import NetworkStatus
 from ccf_operator.domain.context import ReadOnlyContext
 from ccf_operator.domain.presentation.message import listed
-from ccf_operator.domain.recovery.results import stage_report
+from ccf_operator.domain.staging_pods import stage_report
 from ccf_operator.domain.volumes.ledger_length import LedgerLength, ledger_length
 from ccf_operator.domain.volumes.ledgers import is_known_damaged
 from ccf_operator.domain.volumes.snapshots import least_snapshot

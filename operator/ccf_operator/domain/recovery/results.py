@@ -20,7 +20,7 @@ from ccf_operator.api.attempt_status import Attempt, Candidate, CandidateResult,
 from ccf_operator.api.node_status import Ended, NeverRan, NodeRecord, PodState, TerminationEvidence
 from ccf_operator.ccf.node_responses import NodeAnswers, NodeState
 from ccf_operator.ccf.states import IN_A_SERVICE
-from ccf_operator.contract.stage_report import ExitCode, Report, SurveyReport, parse_report
+from ccf_operator.contract.stage_report import ExitCode, Report, SurveyReport
 from ccf_operator.domain.nodes.disruptions import DEADLINE_EXCEEDED
 from ccf_operator.domain.nodes.termination import (
     OUT_OF_MEMORY,
@@ -31,6 +31,7 @@ from ccf_operator.domain.nodes.termination import (
 )
 from ccf_operator.domain.observation import PodView
 from ccf_operator.domain.sentences import join_sentences
+from ccf_operator.domain.staging_pods import stage_report
 from ccf_operator.model.txid import TxID, recovered_tx_id
 
 _STAGE_OF = {
@@ -86,12 +87,6 @@ class Deadlines:
 
     start: timedelta
     progress: timedelta
-
-
-def stage_report(pod: PodView | None) -> Report | None:
-    """Return the report of a pod's `stage` container, once it has terminated."""
-    ended = pod.stage.terminated if pod is not None else None
-    return parse_report(ended.message) if ended is not None else None
 
 
 def survey_record(found: SurveyReport) -> Survey:

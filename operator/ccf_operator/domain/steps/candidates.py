@@ -30,6 +30,7 @@ from ccf_operator.domain.recovery.fencing import is_machine_down, why_claim_diff
 from ccf_operator.domain.recovery.results import Deadlines, Judgement
 from ccf_operator.domain.recovery.spec_trial import is_spec_blameless
 from ccf_operator.domain.sentences import join_sentences
+from ccf_operator.domain.staging_pods import stage_report
 from ccf_operator.domain.steps import candidate_changes
 
 
@@ -168,7 +169,7 @@ def update_candidate(
     candidate_changes.enter_stage(candidate, stage)
     candidate.read = record.staged
     candidate.aborts = results.count_aborts(candidate.aborts, record.ended)
-    report = results.stage_report(pod)
+    report = stage_report(pod)
     if report is not None and report.survey is not None:
         candidate.survey, candidate.snapshot = results.survey_record(report.survey), report.snapshot
     if candidate.stage is not CandidateStage.READING:
